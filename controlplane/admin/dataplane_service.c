@@ -307,6 +307,7 @@ static void warn(const void *self, struct warnings *warnings)
 static const struct dataplane_layout answers[] = {
 	DATAPLANE_LIST(API_COUNTERS, struct api_counter),
 	DATAPLANE_LIST(API_PORTS, struct api_port),
+	DATAPLANE_LIST(API_PORT_DETAILS, struct api_port_detail),
 	DATAPLANE_LIST(API_WORKERS, struct api_worker),
 	DATAPLANE_LIST(API_CONFIG_KEYS, struct api_config_key),
 	DATAPLANE_ANSWER(API_GAUGES, struct api_gauges),

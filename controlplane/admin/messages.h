@@ -41,6 +41,8 @@ enum admin_type {
 	ADMIN_PORTS,       // stream of struct api_port
 	ADMIN_WORKERS,     // stream of struct api_worker
 	ADMIN_WARNINGS,    // stream of struct admin_warning
+	// stream of struct api_port_detail; -EOPNOTSUPP: the dataplane is of the last release
+	ADMIN_PORT_DETAILS,
 	// uid 0, or the control plane's own; -EPERM for others
 	ADMIN_DRAIN = 32,   // struct admin_drain; empty answer
 	ADMIN_UNDRAIN,      // empty answer

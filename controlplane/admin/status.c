@@ -61,6 +61,18 @@ static void ports(void *self, const struct admin_request *request, struct admin_
 		admin_reply_end(reply, rc);
 }
 
+// The last release's dataplane would close the connection at API_PORT_DETAILS.
+static void port_details(void *self, const struct admin_request *, struct admin_reply *reply)
+{
+	const struct status_sources *sources = self;
+	const char *version = sources->context->hello.program_version;
+	const int rc = strverscmp(version, API_PORT_DETAILS_RELEASE) >= 0
+			       ? ask(self, reply, API_PORT_DETAILS, forward)
+			       : -EOPNOTSUPP;
+	if (rc)
+		admin_reply_end(reply, rc);
+}
+
 static void workers(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
 	int rc = ask(self, reply, API_WORKERS, forward);
@@ -232,6 +244,7 @@ static const struct service_verb verbs[] = {
 	{.type = ADMIN_VERSIONS, .run = versions},
 	{.type = ADMIN_STATS, .run = stats},
 	{.type = ADMIN_PORTS, .run = ports},
+	{.type = ADMIN_PORT_DETAILS, .run = port_details},
 	{.type = ADMIN_WORKERS, .run = workers},
 	{0},
 };

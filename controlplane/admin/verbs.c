@@ -26,6 +26,7 @@ static const struct verb verbs[] = {
 	{ADMIN_VERSIONS, 0, sizeof(struct admin_versions), false, ACCESS_ALL},
 	{ADMIN_STATS, 0, sizeof(struct api_counter), true, ACCESS_ALL},
 	{ADMIN_PORTS, 0, sizeof(struct api_port), true, ACCESS_ALL},
+	{ADMIN_PORT_DETAILS, 0, sizeof(struct api_port_detail), true, ACCESS_ALL},
 	{ADMIN_WORKERS, 0, sizeof(struct api_worker), true, ACCESS_ALL},
 	{ADMIN_WARNINGS, 0, sizeof(struct admin_warning), true, ACCESS_ALL},
 	{ADMIN_DRAIN, sizeof(struct admin_drain), 0, false, ACCESS_PRIVILEGED},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Verbs that ask once and print: status, stats, ports, workers, version.
+// Verbs that ask once and print: status, stats, workers, version.
 
 #include "controlplane/relayctl/ask_table.h"
 #include "controlplane/relayctl/control_socket.h"
@@ -158,22 +158,6 @@ int relayctl_stats(const struct relayctl_options *options)
 		rc = relayctl_json_answer(relayctl_json_stats(list.items, list.count));
 	else
 		relayctl_print_stats(list.items, list.count, options->all, stdout);
-	free(list.items);
-	return rc;
-}
-
-int relayctl_ports(const struct relayctl_options *options)
-{
-	struct relayctl_list list = {0};
-	int rc = fetch_list(options, "ports", ADMIN_PORTS, sizeof(struct api_port), &list);
-
-	if (rc != RELAYCTL_OK)
-		return rc;
-	relayctl_clean_ports(list.items, list.count);
-	if (options->json)
-		rc = relayctl_json_answer(relayctl_json_ports(list.items, list.count));
-	else
-		relayctl_print_ports(list.items, list.count, stdout);
 	free(list.items);
 	return rc;
 }

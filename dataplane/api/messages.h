@@ -65,6 +65,7 @@ enum api_type : uint32_t {
 	API_PORTS,         // stream of api_port
 	API_WORKERS,       // stream of api_worker
 	API_GAUGES,        // one api_gauges
+	API_PORT_DETAILS,  // stream of api_port_detail
 	// events, id 0, to the control role only
 	API_PUNT = 64,
 	API_EXPIRED,

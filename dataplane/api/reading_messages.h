@@ -80,6 +80,27 @@ struct api_port {
 };
 static_assert(sizeof(struct api_port) == 192, "wire");
 
+// The first release whose dataplane knows API_PORT_DETAILS.
+#define API_PORT_DETAILS_RELEASE "0.6.0"
+
+// A port has no detail of a kind that does not apply to it, or that its driver does not report.
+enum api_port_detail_kind : uint16_t {
+	API_DETAIL_DPDK = 1,  // text: DPDK's version
+	API_DETAIL_FIRMWARE,  // text: its version
+	API_DETAIL_ZERO_COPY, // value: 1 if the AF_XDP sockets copy no packet, else 0
+	API_DETAIL_RX_BURST,  // text: the driver's burst mode, such as "Vector AVX2"
+	API_DETAIL_TX_BURST,
+	API_DETAIL_COUNTER, // text: the name of an extended counter; value: never 0
+};
+
+struct api_port_detail {
+	uint16_t port;
+	enum api_port_detail_kind kind;
+	char text[116]; // terminated
+	uint64_t value;
+};
+static_assert(sizeof(struct api_port_detail) == 128, "wire");
+
 struct api_worker {
 	uint16_t worker;
 	uint16_t core;

@@ -6,7 +6,8 @@ and does as it is told by lines on stdin.
 
   fake_dataplane.py SOCKET STATE_FILE INTERFACE...   (kernel interfaces of its ports)
 
-stdin: "want IFINDEX ADDRESS", "resync", "restart" (another instance), "drop" (close the connection)."""
+stdin: "want IFINDEX ADDRESS", "resync", "restart" (another instance), "drop" (close the connection).
+FAKE_VERSION is the version in its hello."""
 
 import ipaddress
 import os
@@ -19,7 +20,8 @@ HEADER = struct.Struct("<IIi")
 NAMES = {32: "link set", 33: "link delete", 34: "route set", 35: "route delete",
          36: "neighbour set", 37: "neighbour delete", 38: "synced"}
 SNAPSHOT, DRAIN, COUNTERS, PORTS, WORKERS, GAUGES, WANTED, RESYNC = 22, 23, 48, 49, 50, 51, 66, 67
-STEERING = 104
+STEERING, PORT_DETAILS = 104, 52
+VERSION = os.environ.get("FAKE_VERSION", "fake")
 
 
 def address(data):
@@ -68,7 +70,7 @@ class Dataplane:
             self.fresh = set()
             self.answer(id, type, struct.pack("<IIIIQQ16sII16s32x", *struct.unpack_from("<I", data), 1,
                                               len(self.interfaces), 1000,
-                        self.instance, 1000, b"k" * 16, self.draining, 0xFFFFFFFF, b"fake"))
+                        self.instance, 1000, b"k" * 16, self.draining, 0xFFFFFFFF, VERSION.encode()))
         elif type == SNAPSHOT:
             self.snapshots += 1
             self.answer(id, type)
@@ -83,7 +85,9 @@ class Dataplane:
         elif type == COUNTERS:
             self.answer(id, type, struct.pack("<HH36sQQ", 0, 1, b"parse", 5, 50))
             self.answer(id, type)
-        elif type in (WORKERS, STEERING):
+        elif type == PORT_DETAILS and VERSION == "0.5.0":
+            self.drop()
+        elif type in (WORKERS, STEERING, PORT_DETAILS):
             self.answer(id, type)
         elif type == GAUGES:
             self.answer(id, type, struct.pack("<9QIIII32x", 1000, *[0] * 8, self.draining,

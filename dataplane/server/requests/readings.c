@@ -11,6 +11,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/exception.h"
 #include "dataplane/server/requests/guard_requests.h"
+#include "dataplane/server/requests/port_details.h"
 #include "dataplane/server/host/host.h"
 #include "dataplane/server/host/socket_port.h"
 #include "dataplane/table/handles.h"
@@ -284,6 +285,10 @@ void reading_continue(struct connection *connection)
 		struct api_trunk trunk;
 		struct api_tenant tenant;
 	} item;
+	if (stream->type == API_PORT_DETAILS) {
+		port_details_continue(connection);
+		return;
+	}
 	while (connection_room(connection) >= CONNECTION_ANSWER_RESERVE) {
 		bool more;
 		uint32_t size;

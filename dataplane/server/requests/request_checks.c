@@ -124,6 +124,7 @@ bool request_size_is_right(const struct api_frame *frame)
 	case API_ROUTING_SYNCED:
 	case API_COUNTERS:
 	case API_PORTS:
+	case API_PORT_DETAILS:
 	case API_WORKERS:
 	case API_GAUGES:
 	case API_OPEN_FILES:

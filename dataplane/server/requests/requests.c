@@ -377,6 +377,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_SNAPSHOT:
 	case API_COUNTERS:
 	case API_PORTS:
+	case API_PORT_DETAILS:
 	case API_WORKERS:
 	case API_STEERING:
 	case API_CONFIG_KEYS:

@@ -93,7 +93,7 @@ expect_exit 1 "another relay-controlplane is running" -c "$DIR/relay.conf"
 
 # The dataplane comes.
 mkfifo "$DIR/commands"
-/usr/bin/python3 tests/system/fake_dataplane.py "$DIR/run/dataplane.sock" "$DIR/state" r0 <"$DIR/commands" >"$DIR/fake.log" 2>&1 &
+FAKE_VERSION=0.5.0 /usr/bin/python3 tests/system/fake_dataplane.py "$DIR/run/dataplane.sock" "$DIR/state" r0 <"$DIR/commands" >"$DIR/fake.log" 2>&1 &
 pids+=($!)
 exec 7>"$DIR/commands"
 until_true "STATUS when it serves" notified STATUS=serving
@@ -101,6 +101,11 @@ until_true "STATUS when it serves" notified STATUS=serving
 until_true "STATUS tells what is wrong" notified "STATUS=serving, but: interface r0 is down or gone"
 grep -q "^relay-controlplane: error: interface r0 is down or gone: .*ip link set r0 up" "$DIR/control.log" ||
 	fail "the log does not tell it"
+
+# The last release's dataplane closes the connection if it is asked for the ports' details.
+ports=$("$BIN/relayctl" -s "$DIR/run/control.sock" -j ports) || fail "relayctl ports has failed"
+[[ $ports = *af_xdp:r0*zero_copy*null* ]] || fail "$ports"
+echo "ok: relayctl ports works beside the last release's dataplane"
 
 # What it can still do.
 has() { grep -q "^$1:[[:space:]]*$2\$" "/proc/$CONTROL/status" || fail "$1: $(grep "^$1" "/proc/$CONTROL/status")"; }

@@ -192,6 +192,7 @@ static const struct {
 	{API_ROUTING_SYNCED, 0},
 	{API_COUNTERS, 0},
 	{API_PORTS, 0},
+	{API_PORT_DETAILS, 0},
 	{API_WORKERS, 0},
 	{API_GAUGES, 0},
 	{API_SETTINGS, sizeof(struct api_settings)},
@@ -291,7 +292,7 @@ static void truncated_and_overlong_messages_close(void **state)
 static void unknown_types_events_and_id_zero_close(void **state)
 {
 	(void)state;
-	static const uint32_t types[] = {0, 2, 15, 24, 31, 39, 47, 52, API_PUNT, API_EXPIRED,
+	static const uint32_t types[] = {0, 2, 15, 24, 31, 39, 47, 53, API_PUNT, API_EXPIRED,
 		API_NEIGHBOUR_WANTED, API_RESYNC, 1000, UINT32_MAX};
 	for (unsigned i = 0; i < sizeof(types) / sizeof(*types); i++) {
 		struct connection *connection = bench_connection(API_ROLE_CONTROL);
@@ -307,7 +308,7 @@ static void observers_may_only_read(void **state)
 	(void)state;
 	struct connection *observer = bench_connection(API_ROLE_OBSERVER);
 	for (unsigned i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
-		if ((requests[i].type >= API_COUNTERS && requests[i].type <= API_GAUGES) ||
+		if ((requests[i].type >= API_COUNTERS && requests[i].type <= API_PORT_DETAILS) ||
 			requests[i].type == API_STEERING || requests[i].type == API_GUARD_RULES ||
 			requests[i].type == API_GUARD_LIMITS)
 			continue;
