@@ -30,6 +30,7 @@ struct anonymiser {
 	bool begins[256]; // some known string begins so
 	struct net_address *addresses;
 	size_t address_count, address_room;
+	bool in_version; // the text is a version, which may look like an IPv4 address
 };
 
 static void *more(void *list, size_t *room, size_t size)
@@ -218,7 +219,8 @@ static size_t write_one(struct anonymiser *anonymiser, const struct place *place
 	size_t length = find_known(anonymiser, place, &label);
 	if (length == 0 && (length = find_mac(place)) > 0)
 		label = "mac";
-	if (length == 0 && (length = find_address(place, &address)) > 0) {
+	if (length == 0 && !anonymiser->in_version &&
+		(length = find_address(place, &address)) > 0) {
 		if (is_everybodys(&address))
 			fwrite(place->at, 1, length, out);
 		else
@@ -241,4 +243,12 @@ void anonymiser_write(struct anonymiser *anonymiser, const char *text, size_t le
 	struct place place = {text, text, text + length};
 	while (place.at < place.end)
 		place.at += write_one(anonymiser, &place, out);
+}
+
+void anonymiser_write_version(
+	struct anonymiser *anonymiser, const char *text, size_t length, FILE *out)
+{
+	anonymiser->in_version = true;
+	anonymiser_write(anonymiser, text, length, out);
+	anonymiser->in_version = false;
 }

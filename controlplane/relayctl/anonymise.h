@@ -18,3 +18,6 @@ void anonymiser_know(
 	struct anonymiser *anonymiser, const char *text, size_t length, const char *label);
 // Control characters become "?", but for the ends of lines and tabs.
 void anonymiser_write(struct anonymiser *anonymiser, const char *text, size_t length, FILE *out);
+// Does the same, but keeps what looks like an IP address, such as the firmware 223.0.161.0.
+void anonymiser_write_version(
+	struct anonymiser *anonymiser, const char *text, size_t length, FILE *out);

@@ -3,6 +3,7 @@
 // the system's own programs print, without secrets, names and addresses (anonymise.h). A part that
 // cannot be had says so, because a report is written when something does not work.
 #include "controlplane/relayctl/anonymise.h"
+#include "controlplane/relayctl/hardware.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
 #include "lib/config/schema.h"
@@ -35,27 +36,33 @@ static const char config_word[] = "CONFIG"; // stands for the configuration's pa
 static const struct part {
 	const char *title;
 	const char *command[WORDS_MAX];
+	// Stands in for a command. It runs in a process of its own too, because a driver may hang.
+	void (*print)(FILE *out);
+	bool has_firmware; // a line with the word "firmware" holds a version, and no address
 } parts[] = {
-	{"Versions", {SELF, "version"}},
-	{"System", {"uname", "-srvm"}},
-	{"Distribution", {"cat", "/etc/os-release"}},
-	{"Checks", {SELF, "config", "check", config_word}},
-	{"Configuration", {SELF, "config", "show", config_word}},
-	{"Status", {SELF, "status"}},
-	{"Counters", {SELF, "stats", "-a"}},
-	{"Ports", {SELF, "ports"}},
-	{"Workers", {SELF, "workers"}},
-	{"Guard", {SELF, "guard"}},
-	{"Mesh", {SELF, "mesh"}},
-	{"Interfaces", {"ip", "-s", "-d", "link"}},
-	{"Addresses", {"ip", "address"}},
-	{"Routes", {"ip", "route", "show", "table", "all"}},
+	{"Versions", .command = {SELF, "version"}},
+	{"System", .command = {"uname", "-srvm"}},
+	{"Distribution", .command = {"cat", "/etc/os-release"}},
+	{"DPDK", .command = {"dpkg-query", "--show", "librte-eal*"}},
+	{"Checks", .command = {SELF, "config", "check", config_word}},
+	{"Configuration", .command = {SELF, "config", "show", config_word}},
+	{"Status", .command = {SELF, "status"}},
+	{"Counters", .command = {SELF, "stats", "-a"}},
+	{"Ports", .command = {SELF, "ports"}, .has_firmware = true},
+	{"Workers", .command = {SELF, "workers"}},
+	{"Guard", .command = {SELF, "guard"}},
+	{"Mesh", .command = {SELF, "mesh"}},
+	{"Interfaces", .command = {"ip", "-s", "-d", "link"}},
+	{"NICs", .print = hardware_print_nics, .has_firmware = true},
+	{"RDMA devices", .print = hardware_print_rdma, .has_firmware = true},
+	{"Addresses", .command = {"ip", "address"}},
+	{"Routes", .command = {"ip", "route", "show", "table", "all"}},
 	{"Units",
-		{"systemctl", "show", "-p",
+		.command = {"systemctl", "show", "-p",
 			"Id,ActiveState,SubState,Result,NRestarts,MemoryCurrent", "relay-dataplane",
 			"relay-controlplane", "relay-front", "relay-services"}},
-	{"Journal", {"journalctl", "--no-pager", "--no-hostname", "-o", "short-iso", "-n", "2000",
-			    UNITS}},
+	{"Journal", .command = {"journalctl", "--no-pager", "--no-hostname", "-o", "short-iso",
+			    "-n", "2000", UNITS}},
 };
 
 // ---- what must not be in it ----
@@ -178,6 +185,12 @@ static pid_t start(const struct part *part, const struct relayctl_options *optio
 	dup2(nothing, STDIN_FILENO);
 	dup2(out, STDOUT_FILENO);
 	dup2(out, STDERR_FILENO);
+	if (part->print) {
+		setvbuf(stdout, nullptr, _IOLBF, 0);
+		part->print(stdout);
+		fflush(stdout);
+		_exit(EXIT_SUCCESS);
+	}
 	if (count > 0)
 		execvp(words[0], (char *const *)(uintptr_t)words);
 	dprintf(STDERR_FILENO, "%s: %s\n", words[0], strerror(errno));
@@ -201,6 +214,19 @@ static size_t read_part(int from, char *text)
 	return length;
 }
 
+static void write_lines(struct anonymiser *anonymiser, const char *text, size_t length, FILE *out)
+{
+	static const char label[] = "  firmware  ";
+	for (size_t at = 0, size; at < length; at += size) {
+		const char *end = memchr(text + at, '\n', length - at);
+		size = end ? (size_t)(end - text) + 1 - at : length - at;
+		if (memmem(text + at, size, label, strlen(label)))
+			anonymiser_write_version(anonymiser, text + at, size, out);
+		else
+			anonymiser_write(anonymiser, text + at, size, out);
+	}
+}
+
 static void add_part(const struct part *part, const struct relayctl_options *options,
 	const char *config, struct anonymiser *anonymiser, char *text, FILE *out)
 {
@@ -218,7 +244,10 @@ static void add_part(const struct part *part, const struct relayctl_options *opt
 		kill(child, SIGKILL); // if it has not ended by itself
 		waitpid(child, NULL, 0);
 	}
-	anonymiser_write(anonymiser, text, length, out);
+	if (part->has_firmware)
+		write_lines(anonymiser, text, length, out);
+	else
+		anonymiser_write(anonymiser, text, length, out);
 	sodium_memzero(text, length);
 }
 
