@@ -2,6 +2,8 @@
 // See rings.h.
 #include "tests/nic/rings.h"
 
+#include "tests/nic/reports.h"
+
 #include <rte_cycles.h>
 #include <rte_mbuf.h>
 
@@ -40,7 +42,7 @@ uint16_t rings_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 	struct cable_queue *queue = handle;
 	struct rings *rings = queue->rings;
 	if (!rings)
-		return cable_receive(handle, buffers, most);
+		return reports_received(buffers, cable_receive(handle, buffers, most));
 	uint16_t count = 0;
 	while (count < most && rings->received != rings->written && rte_rdtsc() >= rings->report) {
 		struct rte_mbuf *fresh = rte_pktmbuf_alloc(queue->pool);
