@@ -263,12 +263,14 @@ def _():
     restarts("lab_in peer ip link set p0 mtu 3000; lab_in relay ip link set r1 mtu 3000")
     expect_arrival(peer, 2900)
     with Stream(*second):
-        if XDP:  # its buffers are all that it needs
-            set_mtu(3000, ("relay", "r0"))
+        if XDP:  # it has the larger buffers already
+            with nothing_reopens():
+                set_mtu(3000, ("relay", "r0"))
         else:
             reopens("lab_in relay ip link set r0 mtu 3000")
-    with Stream(*steady):
-        pass
+    set_mtu(1500, ("relay", "r0"))
+    with Stream(*steady) as stream:
+        lab.wait_for(lambda: stream.packets > 100 or stream.failure, 15, "the first port's call")
     is_wiped()
     expect("warnings", mtu_warnings(), [])
     if LONG:
