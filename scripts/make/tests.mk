@@ -70,6 +70,7 @@ programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
 test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so shared-lines.so stepped-clock.so nic.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs += $(OUT)/tests/driver.so
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -280,6 +281,10 @@ $(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so $(OUT)/tests/shared
 $(OUT)/tests/nic.so: $(wildcard tests/nic/*.[ch])
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -fPIC -shared -o $@ $(filter %.c,$^) -lrte_timer
+
+$(OUT)/tests/driver.so: tests/nic/kernel/driver.c
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
 
 build/tests/report-reset.so: tests/kernel/report_reset.c
 	@mkdir -p $(@D)
