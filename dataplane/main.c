@@ -6,6 +6,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/port/kinds/fallback.h"
+#include "dataplane/port/nic_queues.h"
 #include "dataplane/port/udp_holds.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/listen_ports.h"
@@ -280,6 +281,7 @@ static int start(struct program *program)
 	int result = socket_claim(&program->serve.api, program->config, program->error);
 	if (result)
 		return result;
+	nic_queues_begin(program->config->node.run); // so that a start that fails restores the NICs
 	if (!self_restart_open(&dataplane->self_restart, program->config) &&
 		program->last_good.restored)
 		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, program->file);

@@ -4,6 +4,7 @@
 #include "dataplane/port/nic_queues.h"
 
 #include "dataplane/port/interface.h"
+#include "ebpf/load.h"
 #include "lib/config/config.h"
 #include "lib/host/ethtool.h"
 #include "lib/host/ethtool_rss.h"
@@ -107,7 +108,8 @@ static const struct saved *save(const struct interface_facts *facts)
 	memcpy(nic->name, facts->name, sizeof(nic->name));
 	nic->index = facts->index;
 	nic->channels = (struct ethtool_channels){.cmd = ETHTOOL_GCHANNELS};
-	ethtool_ask(nic->name, &nic->channels);
+	if (interface_queues_adjustable(facts))
+		ethtool_ask(nic->name, &nic->channels);
 	nic->flags = (struct ethtool_value){.cmd = ETHTOOL_GFLAGS};
 	ethtool_ask(nic->name, &nic->flags);
 	ethtool_rss_read(nic->name, &nic->rss);
@@ -271,6 +273,7 @@ static void restore(struct saved *nic)
 {
 	struct ethtool_rss now;
 	const unsigned channels = count_channels(&nic->channels);
+	steer_detach(nic->name, &STEER_KEPT_NONE);
 	restore_rxvlan(nic);
 	if (channels != 0 && channels != read_channels(nic->name))
 		write_channels(nic->name, nic->channels);

@@ -15,7 +15,8 @@ void nic_queues_begin(const char *folder);
 unsigned nic_queues_arrange(const struct interface_facts *facts, unsigned wanted,
 	char warning[static INTERFACE_TEXT_SIZE]);
 
-// Saves the interface's settings, if that has not been done. Call it before you change `rxvlan`.
+// Saves the interface's settings, if that has not been done. Call it before you change `rxvlan`,
+// or attach an XDP program. Restoring removes a program that a dead dataplane has left.
 void nic_queues_save(const struct interface_facts *facts);
 
 // Checks that the NIC's table still leads to the first `queues` queues only. A tuning script or the

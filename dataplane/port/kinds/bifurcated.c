@@ -38,9 +38,8 @@ static int check(struct port *port, char error[static PORT_ERROR_SIZE])
 // A dataplane that was killed after a fallback has left its program on the interface.
 static int prepare(struct port *port, const struct steer_config *, char[static PORT_ERROR_SIZE])
 {
-	char foreign[STEER_NAME_SIZE];
-	steer_detach_stale(port->config->kernel, foreign);
-	steer_tc_detach(port->config->kernel);
+	steer_detach(port->config->kernel, &port->kept);
+	steer_tc_detach(port->config->kernel, &port->kept);
 	return 0;
 }
 

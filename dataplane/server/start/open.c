@@ -111,11 +111,11 @@ static int make_native_tables(struct dataplane *dataplane, char error[static DAT
 	return result;
 }
 
-// Frees all that open_ports has made.
-static void close_ports(struct dataplane *dataplane)
+// Frees all that open_ports has made. `successor`: see port_end.
+static void close_ports(struct dataplane *dataplane, bool successor)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++)
-		port_end(&dataplane->ports[p]);
+		port_end(&dataplane->ports[p], successor);
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker *worker = dataplane->workers[w];
 		machine_free(worker->machine);
@@ -150,7 +150,7 @@ static bool fall_back(struct dataplane *dataplane, char error[static DATAPLANE_E
 		return false;
 	dataplane_say(LOG_WARNING, "%s", error);
 	error[0] = '\0';
-	close_ports(dataplane);
+	close_ports(dataplane, true);
 	fallback_choose(dataplane->configured, &reasons, dataplane->fallback);
 	return true;
 }
@@ -192,7 +192,6 @@ int dataplane_open(
 		getrandom(dataplane->secret, sizeof(dataplane->secret), 0) !=
 			sizeof(dataplane->secret))
 		return -EIO;
-	nic_queues_begin(config->node.run);
 	int result = open_ports(dataplane, eal, error);
 	nic_queues_restore_unused();
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
@@ -217,8 +216,9 @@ int dataplane_open(
 void dataplane_close(struct dataplane *dataplane)
 {
 	xdp_cache_close(dataplane);
-	close_ports(dataplane);
-	nic_queues_restore_all();
+	close_ports(dataplane, dataplane->restart.calls_wait);
+	if (!dataplane->restart.calls_wait)
+		nic_queues_restore_all();
 	site_settings_close(dataplane);
 	native_tables_close(dataplane);
 	explicit_bzero(dataplane->tag_key, sizeof(dataplane->tag_key));
