@@ -96,7 +96,7 @@ static int share_maps(struct bpf_object *object, const struct steer_cache *cache
 }
 
 static int keep_descriptors(
-	const struct bpf_object *object, int steering_fd, struct steer_cache_program *out)
+	const struct bpf_object *object, int slots, struct steer_cache_program *out)
 {
 	const int program =
 		bpf_program__fd(bpf_object__find_program_by_name(object, CACHE_PROGRAM));
@@ -104,27 +104,27 @@ static int keep_descriptors(
 	*out = (struct steer_cache_program){
 		.loaded = true,
 		.program = fcntl(program, F_DUPFD_CLOEXEC, 0),
-		.instead = steer_map_find(steering_fd, STEER_INSTEAD_MAP),
+		.slots = fcntl(slots, F_DUPFD_CLOEXEC, 0),
 		.tallies = steer_map_find(program, CACHE_TALLIES_MAP),
 	};
-	if (out->program < 0)
+	if (out->program < 0 || out->slots < 0)
 		return -EMFILE;
-	return out->instead < 0 ? out->instead : out->tallies < 0 ? out->tallies : 0;
+	return out->tallies < 0 ? out->tallies : 0;
 }
 
-int steer_cache_load(
-	const struct steer_cache *cache, int steering_fd, struct steer_cache_program *out)
+int steer_cache_load(const struct steer_cache *cache, const struct steer_kept *kept,
+	struct steer_cache_program *out)
 {
 	const struct steer_prints prints = steer_prints_silence();
 	struct bpf_object *object =
 		bpf_object__open_mem(steer_cache_object, steer_cache_object_length, NULL);
-	int error = object == NULL ? -errno : share_maps(object, cache, steering_fd);
+	int error = object == NULL ? -errno : share_maps(object, cache, kept->program);
 
 	out->loaded = false;
 	if (!error)
 		error = bpf_object__load(object);
 	if (!error)
-		error = keep_descriptors(object, steering_fd, out);
+		error = keep_descriptors(object, kept->slots, out);
 	if (error)
 		steer_cache_unload(out);
 	bpf_object__close(object);
@@ -137,7 +137,7 @@ void steer_cache_unload(struct steer_cache_program *program)
 	if (!program->loaded)
 		return;
 	steer_cache_switch(program, false);
-	const int descriptors[] = {program->program, program->instead, program->tallies};
+	const int descriptors[] = {program->program, program->slots, program->tallies};
 	for (size_t i = 0; i < sizeof(descriptors) / sizeof(*descriptors); i++)
 		if (descriptors[i] >= 0)
 			close(descriptors[i]);
@@ -146,11 +146,11 @@ void steer_cache_unload(struct steer_cache_program *program)
 
 int steer_cache_switch(const struct steer_cache_program *program, bool on)
 {
-	const uint32_t key = 0;
+	const uint32_t key = STEER_SLOT_CACHE;
 
 	if (on)
-		return bpf_map_update_elem(program->instead, &key, &program->program, BPF_ANY);
-	const int error = bpf_map_delete_elem(program->instead, &key);
+		return bpf_map_update_elem(program->slots, &key, &program->program, BPF_ANY);
+	const int error = bpf_map_delete_elem(program->slots, &key);
 	return error == -ENOENT ? 0 : error;
 }
 

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "ebpf/cache.h"
+#include "ebpf/load.h"
 
 #include <stdint.h>
 
@@ -25,7 +26,7 @@ struct steer_cache {
 // The descriptors of one port's XDP program for the channel cache.
 struct steer_cache_program {
 	bool loaded;
-	int program, instead, tallies;
+	int program, slots, tallies;
 };
 
 [[nodiscard]] int steer_cache_open(struct steer_cache *cache);
@@ -35,10 +36,10 @@ void steer_cache_close(struct steer_cache *cache);
 // call it, and it makes no system call.
 uint64_t steer_cache_now(const struct steer_cache *cache);
 
-// Loads the cache program for one port. It shares the BPF maps of the port's steering program,
-// whose descriptor is `steering_fd`. The cache program starts switched off.
-[[nodiscard]] int steer_cache_load(
-	const struct steer_cache *cache, int steering_fd, struct steer_cache_program *out);
+// Loads the cache program for one port. It shares the BPF maps of the port's steering program.
+// The cache program starts switched off.
+[[nodiscard]] int steer_cache_load(const struct steer_cache *cache, const struct steer_kept *kept,
+	struct steer_cache_program *out);
 void steer_cache_unload(struct steer_cache_program *program);
 // Switches the cache program on or off. While on, it runs instead of the port's steering program.
 // Needs no privilege.

@@ -108,7 +108,6 @@ static int object_open(const struct bpf_object *object, struct steer_door *door,
 		.settings = map_of(object, STEER_SETTINGS_MAP),
 		.addresses = map_of(object, STEER_ADDRESSES_MAP),
 		.counters = map_of(object, STEER_COUNTERS_MAP),
-		.sockets = -1,
 		.ports = map_of(object, STEER_PORTS_MAP),
 	};
 	int result = maps.settings < 0 || maps.addresses < 0 || maps.counters < 0 ? -ENOENT : 0;

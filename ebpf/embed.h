@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-extern const unsigned char steer_xdp_object[], steer_cache_object[], steer_pass_object[],
-	steer_tc_object[], steer_lookup_object[];
-extern const size_t steer_xdp_object_length, steer_cache_object_length, steer_pass_object_length,
-	steer_tc_object_length, steer_lookup_object_length;
+extern const unsigned char steer_xdp_object[], steer_cache_object[], steer_tc_object[],
+	steer_lookup_object[];
+extern const size_t steer_xdp_object_length, steer_cache_object_length, steer_tc_object_length,
+	steer_lookup_object_length;

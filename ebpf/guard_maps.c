@@ -32,7 +32,7 @@ static int map_into(int program_fd, const char *name, size_t size, void **out)
 	return error;
 }
 
-int steer_guard_open_program(int program_fd, struct steer_guard *guard)
+int steer_guard_open(int program_fd, struct steer_guard *guard)
 {
 	void *settings = NULL, *ports = NULL;
 
@@ -54,19 +54,6 @@ int steer_guard_open_program(int program_fd, struct steer_guard *guard)
 	if (error)
 		steer_guard_close(guard);
 	return error;
-}
-
-int steer_guard_open(const char *ifname, struct steer_guard *guard)
-{
-	*guard = steer_guard_none();
-	struct steer_prints prints = steer_prints_silence();
-	int program = steer_program_open(ifname);
-	int result = program < 0 ? program : steer_guard_open_program(program, guard);
-
-	if (program >= 0)
-		close(program);
-	steer_prints_restore(prints);
-	return result;
 }
 
 _Atomic uint64_t *steer_ports_map(int fd)

@@ -26,12 +26,9 @@ static inline struct steer_guard steer_guard_none(void)
 	return (struct steer_guard){.rules4 = -1, .rules6 = -1};
 }
 
-// Opens the guard of the program attached to ifname, behind steer_configure. It drops nothing by
-// its rules, bits and budgets before steer_guard_enable. 0, or a negative errno as in load.h
-// (-ENOENT: no program of ours there).
-int steer_guard_open(const char *ifname, struct steer_guard *guard);
-// The same of a program that is loaded, for tests.
-int steer_guard_open_program(int program_fd, struct steer_guard *guard);
+// Opens the guard of a loaded XDP program (steer_kept.program). It drops nothing by its rules, bits
+// and budgets before steer_guard_enable. 0, or a negative errno.
+int steer_guard_open(int program_fd, struct steer_guard *guard);
 void steer_guard_close(struct steer_guard *guard);
 
 // requests: STUN requests a second of one source prefix and CPU. channel_last: highest channel

@@ -1,208 +1,108 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The XDP program on an interface: ours, a killed predecessor's, or somebody else's.
-//
-// DPDK's driver attaches the program alone, but an operator may have loaded it by libxdp's tools;
-// then the program on the interface is libxdp's dispatcher and ours a component of it. Components
-// are found through libxdp, which finds them in the BPF file system; where none is mounted there
-// are no dispatchers of its making either. Main lcore.
+// Loads a port's steering program, see load.h. Main lcore.
 
 #include "ebpf/load.h"
+
+#include "ebpf/embed.h"
 #include "ebpf/program.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
-#include <linux/if_link.h>
-#include <net/if.h>
-#include <string.h>
+#include <fcntl.h>
 #include <unistd.h>
-#include <xdp/libxdp.h>
 
-#define DISPATCHER "xdp_dispatcher"
-
-// An interface has up to one program per mode.
-struct attached {
-	uint32_t id; // 0: none
-	uint32_t mode;
-};
-enum { MODES = 3 };
-
-static int interface_index(const char *ifname)
+// Copies a descriptor of libbpf, which may be a negative errno, into *copy.
+static int keep(int fd, int *copy)
 {
-	unsigned index = if_nametoindex(ifname);
-
-	return index ? (int)index : -ENODEV;
+	if (fd < 0)
+		return fd;
+	*copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	return *copy < 0 ? -errno : 0;
 }
 
-static int attached_query(int ifindex, struct attached attached[static MODES])
+static int keep_program(const struct bpf_object *object, const char *name, int *copy)
 {
-	LIBBPF_OPTS(bpf_xdp_query_opts, opts);
-	int error = bpf_xdp_query(ifindex, 0, &opts);
-
-	attached[0] = (struct attached){opts.drv_prog_id, XDP_FLAGS_DRV_MODE};
-	attached[1] = (struct attached){opts.skb_prog_id, XDP_FLAGS_SKB_MODE};
-	attached[2] = (struct attached){opts.hw_prog_id, XDP_FLAGS_HW_MODE};
-	return error;
+	return keep(bpf_program__fd(bpf_object__find_program_by_name(object, name)), copy);
 }
 
-// Our component of a dispatcher, which owns it; NULL when it has none. Some other
-// component's name, if any, goes into other.
-static struct xdp_program *component_find(
-	struct xdp_multiprog *dispatcher, char other[static STEER_NAME_SIZE])
+static int keep_xdp(const struct bpf_object *object, struct steer_kept *kept)
 {
-	struct xdp_program *component = NULL, *found = NULL;
+	const uint32_t slot = STEER_SLOT_MAIN;
+	int result = keep_program(object, STEER_MAIN_PROGRAM, &kept->program);
 
-	while ((component = xdp_multiprog__next_prog(component, dispatcher))) {
-		const char *name = xdp_program__name(component);
-		if (!found && name && !strcmp(name, STEER_XDP_PROGRAM))
-			found = component;
-		else if (name)
-			strncpy(other, name, STEER_NAME_SIZE - 1);
-	}
-	return found;
+	if (result == 0)
+		result = keep(
+			bpf_object__find_map_fd_by_name(object, STEER_SLOTS_MAP), &kept->slots);
+	if (result == 0)
+		result = keep(
+			bpf_object__find_map_fd_by_name(object, STEER_SOCKETS_MAP), &kept->sockets);
+	if (result == 0)
+		result = bpf_map_update_elem(kept->slots, &slot, &kept->program, BPF_ANY);
+	// Another dataplane looks for sockets there, to tell if this one lives.
+	return result ? result : bpf_prog_bind_map(kept->entry, kept->sockets, nullptr);
 }
 
-// 1: a living relay owns the program; 0; or a negative errno.
-static int program_alive(int program_fd)
+static int keep_programs(const struct bpf_object *object, bool xdp, struct steer_kept *kept)
+{
+	struct bpf_prog_info info = {};
+	uint32_t size = sizeof(info);
+	int result = keep_program(object, xdp ? STEER_XDP_PROGRAM : STEER_TC_PROGRAM, &kept->entry);
+
+	if (result == 0)
+		result = bpf_obj_get_info_by_fd(kept->entry, &info, &size);
+	if (result)
+		return result;
+	kept->id = info.id;
+	return xdp ? keep_xdp(object, kept) : keep(kept->entry, &kept->program);
+}
+
+static int configure(int program, const struct steer_config *config, struct steer_handles *handles)
 {
 	struct steer_maps maps;
-	int result = steer_maps_open(program_fd, &maps);
+	int result = steer_maps_open(program, &maps);
 
-	// A program of our name without our maps has no sockets of ours either.
-	if (result)
-		return result == -ENOENT ? 0 : result;
-	result = maps.sockets < 0 ? 0 : steer_sockets_alive(maps.sockets);
+	if (result == 0)
+		result = steer_maps_fill(&maps, config);
+	if (result == 0)
+		*handles = steer_maps_keep(&maps);
 	steer_maps_close(&maps);
 	return result;
 }
 
-static int dispatcher_clean(int ifindex, char foreign[static STEER_NAME_SIZE])
+int steer_load(bool xdp, const struct steer_config *config, struct steer_handles *handles,
+	struct steer_kept *kept)
 {
-	struct xdp_multiprog *dispatcher = xdp_multiprog__get_from_ifindex(ifindex);
-	int error = (int)libxdp_get_error(dispatcher);
+	const struct steer_prints prints = steer_prints_silence();
+	struct bpf_object *object =
+		xdp ? bpf_object__open_mem(steer_xdp_object, steer_xdp_object_length, nullptr)
+		    : bpf_object__open_mem(steer_tc_object, steer_tc_object_length, nullptr);
+	int result = object ? bpf_object__load(object) : -errno;
 
-	strncpy(foreign, DISPATCHER, STEER_NAME_SIZE);
-	if (error || xdp_multiprog__is_legacy(dispatcher)) {
-		xdp_multiprog__close(error ? NULL : dispatcher);
-		return -EBUSY;
-	}
-	struct xdp_program *ours = component_find(dispatcher, foreign);
-	bool alone = xdp_multiprog__program_count(dispatcher) == 1;
-	error = -EBUSY;
-	if (ours) {
-		error = program_alive(xdp_program__fd(ours));
-		if (error == 1)
-			error = -EADDRINUSE;
-		if (!error)
-			error = xdp_program__detach(
-				ours, ifindex, xdp_multiprog__attach_mode(dispatcher), 0);
-		if (!error)
-			error = alone ? 1 : -EBUSY;
-	}
-	if (error != -EBUSY)
-		foreign[0] = '\0';
-	xdp_multiprog__close(dispatcher);
-	return error;
-}
-
-static int program_clean(
-	int ifindex, struct attached attached, char foreign[static STEER_NAME_SIZE])
-{
-	int error = steer_program_name(attached.id, foreign);
-
-	if (error)
-		return error == -ENOENT ? 0 : error; // gone meanwhile
-	if (!strcmp(foreign, DISPATCHER))
-		return dispatcher_clean(ifindex, foreign);
-	if (strcmp(foreign, STEER_XDP_PROGRAM))
-		return -EBUSY;
-	foreign[0] = '\0';
-
-	int fd = bpf_prog_get_fd_by_id(attached.id);
-	if (fd < 0)
-		return fd == -ENOENT ? 0 : fd;
-	error = program_alive(fd);
-	if (error == 1)
-		error = -EADDRINUSE;
-	if (!error) {
-		// Only this very program: whoever replaced it meanwhile keeps theirs.
-		LIBBPF_OPTS(bpf_xdp_attach_opts, opts, .old_prog_fd = fd);
-		error = bpf_xdp_detach(ifindex, attached.mode, &opts);
-	}
-	close(fd);
-	return error ? error : 1;
-}
-
-int steer_detach_stale(const char *ifname, char foreign[static STEER_NAME_SIZE])
-{
-	struct steer_prints prints = steer_prints_silence();
-	struct attached attached[MODES] = {0};
-	int removed = 0, ifindex = interface_index(ifname);
-	int result = ifindex < 0 ? ifindex : attached_query(ifindex, attached);
-
-	memset(foreign, 0, STEER_NAME_SIZE);
-	for (int i = 0; result >= 0 && i < MODES; i++) {
-		if (!attached[i].id)
-			continue;
-		result = program_clean(ifindex, attached[i], foreign);
-		removed |= result == 1;
-	}
-	steer_prints_restore(prints);
-	return result < 0 ? result : removed;
-}
-
-// A descriptor of our program on ifindex, -ENOENT without.
-static int program_open(int ifindex)
-{
-	struct attached attached[MODES] = {0};
-	char name[STEER_NAME_SIZE];
-	int error = attached_query(ifindex, attached), fd = -ENOENT;
-
-	for (int i = 0; !error && fd == -ENOENT && i < MODES; i++) {
-		if (!attached[i].id)
-			continue;
-		error = steer_program_name(attached[i].id, name);
-		if (!error && !strcmp(name, STEER_XDP_PROGRAM))
-			return bpf_prog_get_fd_by_id(attached[i].id);
-		if (error || strcmp(name, DISPATCHER))
-			continue;
-		struct xdp_multiprog *dispatcher = xdp_multiprog__get_from_ifindex(ifindex);
-		if (libxdp_get_error(dispatcher))
-			continue;
-		struct xdp_program *ours = component_find(dispatcher, name);
-		if (ours)
-			fd = bpf_prog_get_fd_by_id(xdp_program__id(ours));
-		xdp_multiprog__close(dispatcher);
-	}
-	return error ? error : fd;
-}
-
-int steer_program_open(const char *ifname)
-{
-	int ifindex = interface_index(ifname);
-
-	return ifindex < 0 ? ifindex : program_open(ifindex);
-}
-
-int steer_configure(
-	const char *ifname, const struct steer_config *config, struct steer_handles *handles)
-{
-	struct steer_prints prints = steer_prints_silence();
-	struct steer_maps maps;
-	int result = steer_program_open(ifname);
-
+	*kept = STEER_KEPT_NONE;
 	*handles = STEER_HANDLES_NONE;
-	if (result >= 0) {
-		int program = result;
-		result = steer_maps_open(program, &maps);
-		close(program);
-		if (!result) {
-			result = steer_maps_fill(&maps, config);
-			if (!result)
-				*handles = steer_maps_keep(&maps);
-			steer_maps_close(&maps);
-		}
-	}
+	if (result == 0)
+		result = keep_programs(object, xdp, kept);
+	if (result == 0)
+		result = configure(kept->program, config, handles);
+	if (result)
+		steer_kept_close(kept);
+	bpf_object__close(object);
 	steer_prints_restore(prints);
 	return result;
+}
+
+void steer_kept_close(struct steer_kept *kept)
+{
+	const int descriptors[] = {kept->entry, kept->program, kept->slots, kept->sockets};
+
+	for (size_t i = 0; i < sizeof(descriptors) / sizeof(*descriptors); i++)
+		if (descriptors[i] >= 0)
+			close(descriptors[i]);
+	*kept = STEER_KEPT_NONE;
+}
+
+int steer_add_socket(const struct steer_kept *kept, uint32_t queue, int socket)
+{
+	return bpf_map_update_elem(kept->sockets, &queue, &socket, BPF_ANY);
 }

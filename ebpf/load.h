@@ -1,21 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Puts the steering programs where the frames are, and tells them what is the relay's.
 //
-// AF_XDP port: DPDK's driver loads and attaches the program itself, when the port's receive queues
-// are set up, from the file its devarg xdp_prog= names. So the order is
-//   1. steer_detach_stale(), 2. steer_program_file() -> xdp_prog=PATH, 3. probe the port and set
-//   its queues up, 4. close the program file, 5. steer_configure().
-// The driver detaches the program when the port is closed.
+// A port loads its program once, at the start, and keeps descriptors of it. It attaches the program
+// whenever it opens: the XDP program for an AF_XDP port, the tc program for an AF_PACKET port. So
+// the maps, rules and counters survive when a port is opened again.
 //
-// AF_PACKET port: steer_tc_attach() once the port is started, steer_tc_detach() before it is
-// closed.
-//
-// All functions: main lcore only (they swap the process-wide print hooks of libbpf and libxdp while
-// they run, and print nothing), CAP_NET_ADMIN and CAP_SYS_ADMIN (finding maps by id asks for the
-// latter) in the interface's network namespace; steer_counters, steer_counter_name and
-// steer_relay_ports need neither, and steer_tc_detach in the process that attached only
-// CAP_NET_ADMIN. Errors are negative errno; beside those named: -ENODEV no such interface, -EPERM,
-// -ENOMEM, and what the kernel answered.
+// All functions: main lcore only, in the interface's network namespace. They swap the process-wide
+// print hooks of libbpf and libxdp while they run, and print nothing. steer_load needs CAP_BPF and
+// CAP_SYS_ADMIN. Attaching and detaching need CAP_NET_ADMIN. Without CAP_SYS_ADMIN, each program
+// but the kept one counts as foreign. Errors are negative errno; beside those named: -ENODEV no
+// such interface, -EPERM, -ENOMEM, and what the kernel answered.
 #pragma once
 
 #include "ebpf/maps.h"
@@ -24,7 +18,6 @@
 #include <stdint.h>
 
 enum {
-	STEER_PATH_SIZE = 64,
 	STEER_NAME_SIZE = 16, // of a program, as the kernel keeps it, with its zero
 };
 
@@ -48,29 +41,43 @@ struct steer_handles {
 #define STEER_HANDLES_NONE ((struct steer_handles){-1, -1, -1})
 void steer_handles_close(struct steer_handles *handles);
 
-// Lays the XDP object out in a sealed memory file. Returns its file descriptor, which the caller
-// closes once the port's queues are set up (the driver opens path only then), and path for
-// xdp_prog=, valid in this process while the descriptor is open.
-int steer_program_file(char path[static STEER_PATH_SIZE]);
+// A loaded program. -1: no descriptor.
+struct steer_kept {
+	int entry;   // the program that gets attached
+	uint32_t id; // the kernel's number for `entry`
+	int program; // the one that steers, and has the maps; for tc, that is the entry
+	int slots;   // XDP: the programs that the entry calls
+	int sockets; // XDP: the AF_XDP sockets
+};
+#define STEER_KEPT_NONE ((struct steer_kept){-1, 0, -1, -1, -1})
 
-// Removes our XDP program from ifname if a predecessor that was killed left it there, alone or in
-// libxdp's dispatcher. 1: removed; 0: nothing was there; -EADDRINUSE: a living relay's sockets are
-// in it, left as it is; -EBUSY: a program that is not ours, left as it is and its name in foreign
-// (otherwise foreign is empty). The driver attaches to an interface without a program only.
-int steer_detach_stale(const char *ifname, char foreign[static STEER_NAME_SIZE]);
+// Loads and configures the XDP or the tc program, and attaches it nowhere. The caller closes
+// *handles and *kept. -EINVAL: config breaks its bounds.
+[[nodiscard]] int steer_load(bool xdp, const struct steer_config *config,
+	struct steer_handles *handles, struct steer_kept *kept);
+// An XDP program that is still attached then passes everything, and its maps are freed.
+void steer_kept_close(struct steer_kept *kept);
 
-// Fills the maps of the program attached to ifname, `enabled` last: before that it passes
-// everything. May be called again with another config; the program goes on serving what both have.
-// 0 and *handles, for steer_handles_close by the caller.
-// -EINVAL: config breaks its bounds; -ENOENT: our program is not attached.
-int steer_configure(
-	const char *ifname, const struct steer_config *config, struct steer_handles *handles);
+// If a dead dataplane has left its XDP program on ifname, puts the kept one in its place, in one
+// step. Any other program stays. -EADDRINUSE: it is a living relay's. -EBUSY: it is foreign, and
+// its name is in `foreign` if that can be read. Otherwise `foreign` is empty.
+int steer_take_over(
+	const char *ifname, const struct steer_kept *kept, char foreign[static STEER_NAME_SIZE]);
+// The same, but also attaches the kept program to an interface that has none, and then returns 1.
+int steer_attach(
+	const char *ifname, const struct steer_kept *kept, char foreign[static STEER_NAME_SIZE]);
+// Makes the XDP program redirect a queue's frames to `socket`, until that is closed.
+[[nodiscard]] int steer_add_socket(const struct steer_kept *kept, uint32_t queue, int socket);
+// Removes the kept XDP program, or that of a dead dataplane. *kept may be STEER_KEPT_NONE.
+void steer_detach(const char *ifname, const struct steer_kept *kept);
 
-// Loads, fills and attaches the tc ingress program in the place of one that a predecessor left.
-// 0 and *handles as above. -EINVAL as above; -EBUSY: somebody else's program has that place, its
-// name in foreign.
-int steer_tc_attach(const char *ifname, const struct steer_config *config,
-	struct steer_handles *handles, char foreign[static STEER_NAME_SIZE]);
+// Attaches the kept tc program, also in the place of a predecessor's. Returns 1, or 0 if it was
+// attached already. -EBUSY as above.
+int steer_tc_attach(
+	const char *ifname, const struct steer_kept *kept, char foreign[static STEER_NAME_SIZE]);
+// Removes the kept tc program, or a predecessor's. The clsact qdisc stays: others may have come to
+// use it.
+void steer_tc_detach(const char *ifname, const struct steer_kept *kept);
 
 // Other relayed ports for a program that is at work: first-last, and earlier_first-earlier_last
 // where allocations of before live still (the same range twice when there are none). No frame goes
@@ -82,11 +89,6 @@ int steer_relay_ports(const struct steer_handles *handles, uint16_t first, uint1
 // Tells a program that is at work what gets datagrams to relayed ports without an allocation. The
 // program has to know the owned ports by then (guard_maps.h).
 int steer_unallocated(const struct steer_handles *handles, enum steer_unallocated unallocated);
-
-// Removes our tc program. 0, also when it was not there; a foreign one is left alone. The clsact
-// qdisc stays: others may have come to use it. CAP_NET_ADMIN is enough for what this process has
-// attached itself.
-int steer_tc_detach(const char *ifname);
 
 // Sums each counter over the CPUs; for one thread. counters_fd: of struct steer_handles. Needs no
 // privilege, so it works after the dataplane has dropped them.

@@ -8,11 +8,12 @@
 #include <linux/types.h>
 
 #define STEER_XDP_PROGRAM   "blindrelay_xdp"
+#define STEER_MAIN_PROGRAM  "blindrelay_main"
 #define STEER_TC_PROGRAM    "blindrelay_tc"
 #define STEER_DOOR_PROGRAM  "blindrelay_door"
 #define STEER_WIRE_PROGRAM  "blindrelay_wire"
 #define STEER_ONE_PROGRAM   "blindrelay_one"
-#define STEER_SOCKETS_MAP   "xsks_map" // the name that DPDK's AF_XDP driver looks for
+#define STEER_SOCKETS_MAP   "xsks_map"
 #define STEER_SETTINGS_MAP  "steer_settings"
 #define STEER_ADDRESSES_MAP "steer_addresses"
 #define STEER_COUNTERS_MAP  "steer_counters"
@@ -21,7 +22,7 @@
 #define STEER_RULES4_MAP    "steer_rules4"
 #define STEER_RULES6_MAP    "steer_rules6"
 #define STEER_BUDGETS_MAP   "steer_budgets"
-#define STEER_INSTEAD_MAP   "steer_instead"
+#define STEER_SLOTS_MAP     "steer_slots"
 #define STEER_DOOR_MAP      "steer_door"
 #define STEER_WORKERS_MAP   "steer_workers"
 
@@ -32,6 +33,9 @@ enum {
 	STEER_RULES_MAX = 4096,   // of a family
 	STEER_BUDGETS = 1 << 13,  // slots of STEER_BUDGETS_MAP, on each CPU
 };
+
+// The places in STEER_SLOTS_MAP. The attached XDP program calls the first that is filled.
+enum { STEER_SLOT_CACHE, STEER_SLOT_MAIN, STEER_SLOTS };
 
 // Every frame a program sees raises exactly one of these, so their sum is the frames seen.
 enum steer_counter {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: (BSD-3-Clause OR GPL-2.0-only)
-// The AF_XDP sockets of a port, by receive queue. DPDK's driver fills this map, and demands it of
-// every XDP program that it loads.
+// The AF_XDP sockets of a port, by receive queue.
 #pragma once
 
 #include <linux/bpf.h>

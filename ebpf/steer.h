@@ -3,8 +3,7 @@
 // the socket of their receive queue, unless the guard drops them. Everything else goes on to the
 // kernel.
 //
-// A frame whose queue has no socket passes, whatever it is: after a crash of the dataplane the
-// program stays attached, its sockets are gone, and the box is an ordinary host again.
+// A frame whose queue has no socket passes, whatever it is.
 #pragma once
 
 #include "ebpf/guard.h"

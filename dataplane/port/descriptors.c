@@ -17,14 +17,6 @@
 enum { TUN_MAJOR = 10, TUN_MINOR = 200 }; // misc device net/tun
 #define ANY_OFFSET UINT64_MAX
 
-static bool descriptors_is(int fd, const char *beginning)
-{
-	char path[32], target[32] = "";
-	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return readlink(path, target, sizeof(target) - 1) > 0 &&
-	       strncmp(target, beginning, strlen(beginning)) == 0;
-}
-
 static enum descriptor_kind kind_of(int fd)
 {
 	struct stat status;
@@ -32,9 +24,6 @@ static enum descriptor_kind kind_of(int fd)
 	socklen_t size = sizeof(domain);
 	if (fstat(fd, &status) != 0)
 		return DESCRIPTOR_OTHER;
-	if (!S_ISSOCK(status.st_mode) &&
-		(descriptors_is(fd, "anon_inode:bpf") || descriptors_is(fd, "anon_inode:btf")))
-		return DESCRIPTOR_BPF;
 	if (S_ISCHR(status.st_mode))
 		return status.st_rdev == makedev(TUN_MAJOR, TUN_MINOR) ? DESCRIPTOR_TUN
 								       : DESCRIPTOR_OTHER;
@@ -66,17 +55,12 @@ int descriptors_new(const struct descriptors *before, enum descriptor_kind kind,
 	return -1;
 }
 
-void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
-	enum descriptor_kind kind)
-{
-	for (int fd = 0; fd < DESCRIPTORS_NOTED; fd++)
-		if (was_open(after, fd) && !was_open(before, fd) && kind_of(fd) == kind)
-			close(fd);
-}
-
 bool descriptors_is_event(int fd)
 {
-	return descriptors_is(fd, "anon_inode:[eventfd]");
+	char path[32], target[32] = "";
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return readlink(path, target, sizeof(target) - 1) > 0 &&
+	       strcmp(target, "anon_inode:[eventfd]") == 0;
 }
 
 // The first mapping of a socket: at that offset of it, or any (ANY_OFFSET).

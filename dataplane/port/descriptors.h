@@ -15,7 +15,6 @@ enum descriptor_kind {
 	DESCRIPTOR_XDP,    // AF_XDP socket
 	DESCRIPTOR_PACKET, // AF_PACKET socket
 	DESCRIPTOR_TUN,    // TUN/TAP device
-	DESCRIPTOR_BPF,    // BPF program, map or BTF type data
 };
 
 struct descriptors {
@@ -28,11 +27,6 @@ void descriptors_note(struct descriptors *descriptors);
 // Finds a descriptor of the given `kind` that was opened after descriptors_note took the snapshot
 // `before`. Returns the lowest such descriptor that is at least `from`, or -1.
 int descriptors_new(const struct descriptors *before, enum descriptor_kind kind, int from);
-
-// Closes the descriptors of the given `kind` that were opened between the snapshots `before` and
-// `after`.
-void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
-	enum descriptor_kind kind);
 
 // Returns true if fd is an eventfd.
 bool descriptors_is_event(int fd);

@@ -45,7 +45,6 @@ void port_init(
 	port->mtu = RTE_ETHER_MTU;
 	port->mtu_max = PORT_MTU_MAX;
 	port->mtu_limit = SMALL_BUFFER_MTU;
-	port->program_file = -1;
 	port->steering = STEER_HANDLES_NONE;
 	port->guard = steer_guard_none();
 	port->kept = STEER_KEPT_NONE;
@@ -154,11 +153,13 @@ bool port_release(struct port *port)
 	return !port->kind->release || port->kind->release(port);
 }
 
-void port_end(struct port *port)
+void port_end(struct port *port, bool successor)
 {
 	if (!port->kind)
 		return;
 	port_close(port);
+	if (!successor && port->kept.sockets >= 0)
+		steer_detach(port->config->target, &port->kept);
 	steer_handles_close(&port->steering);
 	if (port->guard.settings)
 		steer_guard_close(&port->guard);

@@ -17,7 +17,6 @@
 #include "dataplane/port/wake.h"
 #include "dataplane/steering/steering.h"
 #include "ebpf/guard_maps.h"
-#include "ebpf/keep.h"
 #include "ebpf/load.h"
 #include "lib/config/config.h"
 #include "lib/net/interface_verdict.h"
@@ -104,13 +103,6 @@ struct port {
 	struct steer_guard guard;
 	// Descriptors that keep the BPF steering program loaded while the port is reopened.
 	struct steer_kept kept;
-	// The descriptor of the file from which DPDK's driver loads the XDP program, or -1. It
-	// stays open until the queues are set up.
-	int program_file;
-	// Snapshots of the process's open descriptors before and after queue setup. DPDK's AF_XDP
-	// driver leaks BPF descriptors, and port_close finds them by comparing the two.
-	struct descriptors before, after;
-	char program[STEER_PATH_SIZE];
 };
 
 // Writes the name of a configured port: "af_xdp:eth0".
@@ -138,8 +130,9 @@ void port_close(struct port *port);
 bool port_release(struct port *port);
 // Resets all that belongs to one opening, without closing anything. port_make may follow.
 void port_reset(struct port *port, unsigned workers);
-// Closes the port for good. Also accepts a zeroed port.
-void port_end(struct port *port);
+// Closes the port for good. Also accepts a zeroed port. For a `successor`, an XDP program stays on
+// the interface, and passes everything until that replaces it.
+void port_end(struct port *port, bool successor);
 
 // Returns true if the port serves, and its driver may be called.
 bool port_is_healthy(const struct port *port);

@@ -28,8 +28,14 @@ static int check(struct port *port, char error[static PORT_ERROR_SIZE])
 static int prepare(
 	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE])
 {
-	const int result = steer_load_spare(false, steer, &port->steering, &port->kept);
-	return result ? on_interface_fail(error, port, result, "") : 0;
+	char foreign[STEER_NAME_SIZE];
+	steer_detach(port->config->target, &port->kept); // of an af_xdp port that it replaces
+	const int result = steer_load(false, steer, &port->steering, &port->kept);
+	if (result)
+		return on_interface_fail(error, port, result, "");
+	// Later, the process may not look at a predecessor's program. `start` reports a failure.
+	steer_tc_attach(port->config->target, &port->kept, foreign);
+	return 0;
 }
 
 // Computes a block of whole pages and whole frames, so that frames follow each other without a gap.
@@ -96,21 +102,22 @@ static bool holds(const struct port *port, unsigned mtu)
 
 static int start(struct port *port, char error[static PORT_ERROR_SIZE])
 {
+	char foreign[STEER_NAME_SIZE] = "";
 	int result = device_start(port, PORT_DESCRIPTORS, device_receive, error);
 	if (result)
 		return result;
 	on_interface_find_limit(port, holds);
 	if (!port->without_program)
-		result = steer_tc_attach_kept(port->config->target, &port->kept);
+		result = steer_tc_attach(port->config->target, &port->kept, foreign);
 	if (port->away) // it is opened beside ports that serve
 		discard_early_frames(port);
-	return result ? on_interface_fail(error, port, result, "") : 0;
+	return result < 0 ? on_interface_fail(error, port, result, foreign) : 0;
 }
 
 static void close_sockets(struct port *port)
 {
-	if (port->started && !port->without_program)
-		steer_tc_detach(port->config->target);
+	if (port->kept.entry >= 0)
+		steer_tc_detach(port->config->target, &port->kept);
 	device_remove(port);
 }
 
@@ -132,8 +139,10 @@ static struct port_fault find_fault(struct port *port, unsigned looks)
 static bool follow(struct port *port, unsigned looks, char notice[static PORT_ERROR_SIZE])
 {
 	const char *interface = port->config->target;
-	if (looks & PORT_LOOK_SETTINGS && !port->without_program && steer_tc_is_missing(interface))
-		on_interface_tell_attached(steer_tc_attach_kept(interface, &port->kept), notice);
+	char foreign[STEER_NAME_SIZE];
+	if (looks & PORT_LOOK_SETTINGS && !port->without_program)
+		on_interface_tell_attached(
+			steer_tc_attach(interface, &port->kept, foreign), notice);
 	return false;
 }
 

@@ -14,6 +14,7 @@
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_error.h"
 #include "lib/config/footprint.h"
+#include "lib/net/interface_queues.h"
 
 #include <rte_ethdev.h>
 #include <rte_mempool.h>
@@ -25,7 +26,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 static_assert(FOOTPRINT_XDP_QUEUE == PORT_FRAMES + PORT_FRAMES_DRIVER + 512,
 	"the pool has the buffers that a queue holds");
@@ -69,34 +69,39 @@ static int prepare(
 	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE])
 {
 	char foreign[STEER_NAME_SIZE];
-	// Later, the process may not look at a program that a crash has left.
-	steer_detach_stale(port->config->target, foreign);
-	int result = steer_load_spare(true, steer, &port->steering, &port->kept);
+	int result = steer_load(true, steer, &port->steering, &port->kept);
 	if (result == 0)
-		result = steer_guard_open_program(port->kept.program, &port->guard);
-	if (result == 0)
-		return 0;
-	on_interface_fail(error, port, result, "");
-	find_cause(port, nullptr, error);
-	return result;
+		result = steer_guard_open(port->kept.program, &port->guard);
+	if (result) {
+		on_interface_fail(error, port, result, "");
+		find_cause(port, nullptr, error);
+		return result;
+	}
+	// Later, the process may not look at a predecessor's program. `make` reports a failure.
+	steer_take_over(port->config->target, &port->kept, foreign);
+	return 0;
 }
 
 // ---- opening ----
 
 // The port serves each queue that the interface receives on. What comes in on a queue without an
 // AF_XDP socket would go to the kernel.
-static int choose_queues(struct port *port, char error[static PORT_ERROR_SIZE])
+static int choose_queues(
+	struct port *port, struct interface_facts *facts, char error[static PORT_ERROR_SIZE])
 {
-	// Read anew, because virtio_net counts the queues of a stale XDP program as channels.
-	struct interface_facts facts;
-	const int result = sit_on(port, &facts, error);
+	// Under XDP, virtio_net refuses other channels, and counts the program's queues as
+	// channels. A change of channels resets other NICs anyway.
+	if (interface_queues_plan(facts, port->queues).channels)
+		steer_detach(port->config->target, &port->kept);
+	const int result = sit_on(port, facts, error);
 	if (result)
 		return result;
-	const unsigned queues = nic_queues_arrange(&facts, port->queues, port->warning);
+	nic_queues_save(facts);
+	const unsigned queues = nic_queues_arrange(facts, port->queues, port->warning);
 	if (queues > PORT_QUEUES_MAX)
 		return port_fail(error, port, -EINVAL,
 			"%s. af_xdp serves up to %d queues; set port = af_packet:%s", port->warning,
-			PORT_QUEUES_MAX, facts.name);
+			PORT_QUEUES_MAX, facts->name);
 	port->queues = (uint16_t)queues;
 	return 0;
 }
@@ -116,7 +121,6 @@ static void keep_tags(struct port *port, const struct interface_facts *facts)
 {
 	if (!carries_vlans(facts))
 		return;
-	nic_queues_save(facts);
 	const int result = interface_keep_vlan_tags(facts->name);
 	if (result)
 		snprintf(port->warning, sizeof(port->warning),
@@ -132,46 +136,40 @@ static int make(struct port *port, char error[static PORT_ERROR_SIZE])
 	int result = sit_on(port, &facts, error);
 	if (result)
 		return result;
-	steer_detach_kept(port->config->target, &port->kept);
-	result = steer_detach_stale(port->config->target, foreign);
-	if (result < 0) // -EPERM: the process may no longer ask for the program's name
-		return on_interface_fail(error, port, result == -EPERM ? -EBUSY : result, foreign);
-	result = choose_queues(port, error);
+	result = steer_take_over(port->config->target, &port->kept, foreign);
+	if (result)
+		return on_interface_fail(error, port, result, foreign);
+	result = choose_queues(port, &facts, error);
 	if (result)
 		return result;
 	keep_tags(port, &facts);
-	// The program file is opened by the driver when queues are set up; /proc/self/fd names it.
-	port->program_file = steer_pass_file(port->program);
-	if (port->program_file < 0)
-		return on_interface_fail(error, port, port->program_file, "");
 	// Busy polling of the socket would move the kernel's share of receiving into our poll at
 	// the price of a system call per empty poll; softirq does it for us instead.
 	snprintf(arguments, sizeof(arguments),
-		"iface=%s,start_queue=0,queue_count=%u,xdp_prog=%s,busy_budget=0",
-		port->config->target, port->queues, port->program);
+		"iface=%s,start_queue=0,queue_count=%u,busy_budget=0", port->config->target,
+		port->queues);
 	port_calls_combine(true);
 	result = device_add(port, "net_af_xdp", arguments, error);
 	port_calls_combine(false);
 	return result;
 }
 
-// DPDK's driver does not tell which of its steps has failed. So this attaches the program to see if
-// the NIC's driver refuses XDP. Otherwise the cause may pass, as with a queue that is still busy.
-static bool is_refused(struct port *port, char error[static PORT_ERROR_SIZE])
+static int attach(struct port *port, char error[static PORT_ERROR_SIZE])
 {
+	char foreign[STEER_NAME_SIZE];
 	struct interface_facts facts;
-	if (interface_facts(port->config->target, &facts) != 0)
-		return false;
-	const int result = steer_attach_kept(port->config->target, &port->kept, nullptr, 0);
-	steer_detach_kept(port->config->target, &port->kept);
-	if (result != -EINVAL && result != -EOPNOTSUPP && result != -ERANGE)
-		return false;
+	const int result = steer_attach(port->config->target, &port->kept, foreign);
+	if (result >= 0)
+		return 0;
+	port->refused = (result == -EINVAL || result == -EOPNOTSUPP || result == -ERANGE) &&
+			interface_facts(port->config->target, &facts) == 0;
+	if (!port->refused)
+		return on_interface_fail(error, port, result, foreign);
 	const struct interface_verdict doubt = interface_predict_xdp(&facts);
-	port_fail(error, port, result, "%s",
+	return port_fail(error, port, result, "%s",
 		doubt.judgement == INTERFACE_REFUSED
 			? doubt.text
 			: "the driver refuses XDP, and \"dmesg\" may say why");
-	return true;
 }
 
 // The driver opens a queue's socket when the queue is set up, and leaves it open if it fails.
@@ -191,18 +189,8 @@ static int receive(
 		return port_fail(
 			error, port, -ENOENT, "the AF_XDP socket was not found; is /proc mounted?");
 	if (result)
-		port->refused = is_refused(port, error);
-	if (result && !port->refused)
 		find_cause(port, port->pools[queue], error);
 	return result;
-}
-
-static int attach(const struct port *port)
-{
-	int sockets[PORT_QUEUES_MAX];
-	for (uint16_t q = 0; q < port->queues; q++)
-		sockets[q] = port->wake[q].fd;
-	return steer_attach_kept(port->config->target, &port->kept, sockets, port->queues);
 }
 
 static bool holds(const struct port *port, unsigned mtu)
@@ -211,23 +199,17 @@ static bool holds(const struct port *port, unsigned mtu)
 	return footprint_room(&shape) <= rte_pktmbuf_data_room_size(port->pools[0]);
 }
 
-static void close_program_file(struct port *port)
-{
-	if (port->program_file >= 0)
-		close(port->program_file);
-	port->program_file = -1;
-}
-
+// The program comes first, because some drivers give zero copy only to a NIC that has one.
 static int start(struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	descriptors_note(&port->before);
-	int result = device_start(port, PORT_FRAMES_DRIVER, receive, error);
-	descriptors_note(&port->after);
-	close_program_file(port);
+	int result = attach(port, error);
+	if (result == 0)
+		result = device_start(port, PORT_FRAMES_DRIVER, receive, error);
 	if (result)
 		return result;
 	on_interface_find_limit(port, holds);
-	result = attach(port);
+	for (uint16_t q = 0; result == 0 && q < port->queues; q++)
+		result = steer_add_socket(&port->kept, q, port->wake[q].fd);
 	return result ? on_interface_fail(error, port, result, "") : 0;
 }
 
@@ -239,7 +221,6 @@ static void close_sockets(struct port *port)
 {
 	struct descriptors_socket sockets[PORT_QUEUES_MAX] = {0};
 	const uint16_t queues = port->made ? port->queues : 0;
-	close_program_file(port);
 	if (port->made)
 		port->hold = xdp_hold_of(port);
 	for (uint16_t q = 0; q < queues; q++)
@@ -247,8 +228,6 @@ static void close_sockets(struct port *port)
 	device_remove(port);
 	for (uint16_t q = 0; q < queues; q++)
 		descriptors_socket_end(&sockets[q]);
-	if (port->made)
-		descriptors_close_new(&port->before, &port->after, DESCRIPTOR_BPF);
 }
 
 static bool release(struct port *port)
@@ -293,8 +272,10 @@ static struct port_fault find_fault(struct port *port, unsigned looks)
 
 static bool follow(struct port *port, unsigned looks, char notice[static PORT_ERROR_SIZE])
 {
-	if (looks & PORT_LOOK_SETTINGS && steer_is_missing(port->config->target))
-		on_interface_tell_attached(attach(port), notice);
+	char foreign[STEER_NAME_SIZE];
+	if (looks & PORT_LOOK_SETTINGS)
+		on_interface_tell_attached(
+			steer_attach(port->config->target, &port->kept, foreign), notice);
 	return false;
 }
 

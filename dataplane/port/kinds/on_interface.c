@@ -82,10 +82,12 @@ struct port_fault on_interface_fault(const struct port *port, bool (*is_unbound)
 
 void on_interface_tell_attached(int result, char notice[static PORT_ERROR_SIZE])
 {
+	if (result == 0 || result == -EBUSY || result == -ENODEV)
+		return;
 	snprintf(notice, PORT_ERROR_SIZE,
 		"its steering program was removed from the interface; %s%s",
-		result ? "attaching it again: " : "it is attached again",
-		result ? strerror(-result) : "");
+		result < 0 ? "attaching it again: " : "it is attached again",
+		result < 0 ? strerror(-result) : "");
 }
 
 bool on_interface_is_missing(const struct port *port)

@@ -19,7 +19,7 @@ void on_interface_find_limit(struct port *port, bool (*holds)(const struct port 
 // `is_unbound` tells if the kernel has unbound a socket, and may be nullptr. The kernel does so for
 // good when the interface leaves the network namespace, even if that returns with the same index.
 struct port_fault on_interface_fault(const struct port *port, bool (*is_unbound)(int socket));
-// Writes the notice that the steering program had to be attached again, with this result.
+// Writes a notice if the steering program was missing. `result`: as of steer_attach.
 void on_interface_tell_attached(int result, char notice[static PORT_ERROR_SIZE]);
 
 // Operations of kind.h.

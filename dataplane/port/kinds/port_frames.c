@@ -5,6 +5,7 @@
 //
 // The driver makes its rings with two functions of libxdp, which have their names here. As a shared
 // library, it finds the program's functions first (port_calls.c). These call libxdp's.
+// The driver would also attach and detach an XDP program. The port does that itself (ebpf/load.h).
 #include "dataplane/port/kinds/port_frames.h"
 
 #include "dataplane/port/scrub.h"
@@ -12,6 +13,7 @@
 #include <rte_mbuf.h>
 #include <rte_mempool.h>
 
+#include <bpf/libbpf.h>
 #include <xdp/xsk.h>
 
 #include <dlfcn.h>
@@ -68,6 +70,7 @@ int xsk_socket__create(struct xsk_socket **socket, const char *interface, __u32 
 		return -ENOSYS;
 	if (frames && config) {
 		deeper = *config;
+		deeper.libbpf_flags |= XSK_LIBBPF_FLAGS__INHIBIT_PROG_LOAD;
 		while (deeper.rx_size < PORT_FRAMES)
 			deeper.rx_size *= 2;
 		if (!scrub_is_paged(frames))
@@ -75,4 +78,11 @@ int xsk_socket__create(struct xsk_socket **socket, const char *interface, __u32 
 		config = &deeper;
 	}
 	return create(socket, interface, queue, umem, receive, transmit, config);
+}
+
+// When it closes a device, the driver removes whatever program the interface has. The dataplane
+// has no other caller of this function of libbpf.
+int bpf_xdp_detach(int, __u32, const struct bpf_xdp_attach_opts *)
+{
+	return 0;
 }

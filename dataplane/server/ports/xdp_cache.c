@@ -39,7 +39,7 @@ static int load(struct dataplane *dataplane, const struct port *port)
 		if (m->cached == NULL)
 			return -ENOMEM;
 	}
-	return steer_cache_load(&cache->table, port->kept.program, &cache->programs[port->index]);
+	return steer_cache_load(&cache->table, &port->kept, &cache->programs[port->index]);
 }
 
 // Fills *exit if the port has the cache afterwards.

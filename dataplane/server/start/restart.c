@@ -334,6 +334,7 @@ void restart_finish(struct dataplane *dataplane, enum restart_end end)
 		dataplane->drain.on = false;
 	summary_save(dataplane);
 	dataplane->front.keeps = kept;
+	restart->calls_wait = kept && end == RESTART_PLANNED;
 	if (!kept)
 		sparse_memory_wipe(restart->memory);
 	if (end != RESTART_FAILED)

@@ -18,6 +18,7 @@ import subprocess
 import time
 
 import lab
+from fixtures.xdp_monitor import always_a_program
 from lab import check, endpoint, expect, receive
 
 if not shutil.which("strace"):
@@ -90,17 +91,18 @@ def log():
     return pathlib.Path(lab.LAB_DIR, "dataplane.log").read_text(encoding="utf-8")
 
 
-@check("a port that stays silent is noticed and opened again", coturn="has sockets of the kernel")
+@check("a port that stays silent is noticed and opened again, under its XDP program", coturn="has sockets of the kernel")
 def silent():
     one, peer = call()
-    # Main wakes the kernel three times. What it sends after that opens the port.
-    with failing("EAGAIN"), failing("EAGAIN", workers=False, when=":when=1..3"):
-        begin = time.monotonic()
-        one.send_channel(0x4000, b"lost")
-        lab.wait_for(lambda: "no longer accepts packets" in log(), 5, "a word about it")
-        seconds = time.monotonic() - begin
-    print(f"noticed after {seconds:.1f} s")  # tests/unit/port/test_stall.c holds it to a second
-    lab.wait_for(lambda: "is open again" in log(), 10, "the port")
+    with always_a_program("r1", ("ip", "-n", lab.NS_RELAY)):
+        # Main wakes the kernel three times. What it sends after that opens the port.
+        with failing("EAGAIN"), failing("EAGAIN", workers=False, when=":when=1..3"):
+            begin = time.monotonic()
+            one.send_channel(0x4000, b"lost")
+            lab.wait_for(lambda: "no longer accepts packets" in log(), 5, "a word about it")
+            seconds = time.monotonic() - begin
+        print(f"noticed after {seconds:.1f} s")  # tests/unit/port/test_stall.c holds it to a second
+        lab.wait_for(lambda: "is open again" in log(), 10, "the port")
     one.send_channel(0x4000, b"again")
     first = receive(peer)[0]  # what waited may have gone out just before the port was closed
     expect("the call goes on", b"again" in (first, first == b"lost" and receive(peer)[0]), True)

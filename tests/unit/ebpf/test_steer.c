@@ -6,7 +6,6 @@
 // newer ones run tc on no untagged IP frame shorter than its IP header, which tagged ones stand in
 // for.
 
-#include "ebpf/embed.h"
 #include "ebpf/program.h"
 #include "lib/wire/headers.h"
 #include "tests/unit/fixtures/steer_frames.h"
@@ -28,9 +27,8 @@
 // ---- the programs under test ----
 
 struct bench {
-	struct bpf_object *xdp, *tc;
-	int xdp_fd, tc_fd;
-	struct steer_maps xdp_maps, tc_maps;
+	struct steer_kept xdp, tc;
+	struct steer_handles xdp_maps, tc_maps;
 	int socket; // sits in slot 0 of xsks_map
 };
 
@@ -65,57 +63,36 @@ static struct steer_config config_full(void)
 	return config;
 }
 
-// Opens the XDP program the way DPDK's driver does: by a path, first program, map by name.
-static int bench_open(void **state)
+static void bench_unload(struct bench *bench)
 {
-	struct bench *bench = calloc(1, sizeof(*bench));
-	char path[STEER_PATH_SIZE];
-
-	*state = bench;
-	int file = steer_program_file(path);
-	assert_true(file >= 0);
-	bench->xdp = bpf_object__open_file(path, NULL);
-	assert_non_null(bench->xdp);
-	assert_return_code(bpf_object__load(bench->xdp), 0);
-	close(file);
-	struct bpf_program *program = bpf_object__next_program(bench->xdp, NULL);
-	assert_string_equal(bpf_program__name(program), STEER_XDP_PROGRAM);
-	assert_int_equal(bpf_program__type(program), BPF_PROG_TYPE_XDP);
-	assert_non_null(bpf_object__find_map_by_name(bench->xdp, "xsks_map"));
-	bench->xdp_fd = bpf_program__fd(program);
-
-	bench->tc = bpf_object__open_mem(steer_tc_object, steer_tc_object_length, NULL);
-	assert_non_null(bench->tc);
-	assert_return_code(bpf_object__load(bench->tc), 0);
-	bench->tc_fd =
-		bpf_program__fd(bpf_object__find_program_by_name(bench->tc, STEER_TC_PROGRAM));
-
-	assert_return_code(steer_maps_open(bench->xdp_fd, &bench->xdp_maps), 0);
-	assert_return_code(steer_maps_open(bench->tc_fd, &bench->tc_maps), 0);
-	assert_true(bench->xdp_maps.sockets >= 0);
-	assert_int_equal(bench->tc_maps.sockets, -1);
-	bench->socket = -1;
-	return 0;
+	steer_handles_close(&bench->xdp_maps);
+	steer_handles_close(&bench->tc_maps);
+	steer_kept_close(&bench->xdp);
+	steer_kept_close(&bench->tc);
 }
 
-static void bench_listen(struct bench *bench)
+static void bench_load(struct bench *bench, const struct steer_config *config)
 {
-	bench->socket = steer_idle_socket();
-	assert_true(bench->socket >= 0);
-	assert_return_code(bpf_map_update_elem(bench->xdp_maps.sockets, &(uint32_t){0},
-				   &bench->socket, BPF_ANY),
-		0);
+	assert_return_code(steer_load(true, config, &bench->xdp_maps, &bench->xdp), 0);
+	assert_return_code(steer_load(false, config, &bench->tc_maps, &bench->tc), 0);
+	assert_return_code(steer_add_socket(&bench->xdp, 0, bench->socket), 0);
+}
+
+static void bench_reload(struct bench *bench, const struct steer_config *config)
+{
+	bench_unload(bench);
+	bench_load(bench, config);
 }
 
 static int bench_configured(void **state)
 {
-	bench_open(state);
-	struct bench *bench = *state;
-	struct steer_config config = config_full();
+	struct bench *bench = calloc(1, sizeof(*bench));
+	const struct steer_config config = config_full();
 
-	assert_return_code(steer_maps_fill(&bench->xdp_maps, &config), 0);
-	assert_return_code(steer_maps_fill(&bench->tc_maps, &config), 0);
-	bench_listen(bench);
+	*state = bench;
+	bench->socket = steer_idle_socket();
+	assert_true(bench->socket >= 0);
+	bench_load(bench, &config);
 	return 0;
 }
 
@@ -123,10 +100,7 @@ static int bench_close(void **state)
 {
 	struct bench *bench = *state;
 
-	steer_maps_close(&bench->xdp_maps);
-	steer_maps_close(&bench->tc_maps);
-	bpf_object__close(bench->xdp);
-	bpf_object__close(bench->tc);
+	bench_unload(bench);
 	if (bench->socket >= 0)
 		close(bench->socket);
 	free(bench);
@@ -170,7 +144,8 @@ static void expect(struct bench *bench, const struct frame *frame, enum steer_co
 	const char *name)
 {
 	uint32_t action;
-	enum steer_counter xdp = run(bench->xdp_fd, bench->xdp_maps.counters, frame, &action, name);
+	enum steer_counter xdp =
+		run(bench->xdp.entry, bench->xdp_maps.counters, frame, &action, name);
 
 	if (xdp != expected)
 		fail_msg("XDP: %s, %zu bytes: counted as %s, not %s", name, frame->length,
@@ -179,7 +154,7 @@ static void expect(struct bench *bench, const struct frame *frame, enum steer_co
 		fail_msg("XDP: %s, %zu bytes: action %u", name, frame->length, action);
 	if (!tc_can_run(frame))
 		return;
-	enum steer_counter tc = run(bench->tc_fd, bench->tc_maps.counters, frame, &action, name);
+	enum steer_counter tc = run(bench->tc.entry, bench->tc_maps.counters, frame, &action, name);
 	if (tc != expected)
 		fail_msg("tc: %s, %zu bytes: counted as %s, not %s", name, frame->length,
 			steer_counter_name(tc), steer_counter_name(expected));
@@ -192,7 +167,12 @@ static void expect(struct bench *bench, const struct frame *frame, enum steer_co
 
 static void unconfigured_passes_everything(void **state)
 {
-	bench_listen(*state);
+	const struct bench *bench = *state;
+	const struct steer_settings none = {};
+	const uint32_t key = 0;
+
+	assert_return_code(bpf_map_update_elem(bench->xdp_maps.settings, &key, &none, BPF_ANY), 0);
+	assert_return_code(bpf_map_update_elem(bench->tc_maps.settings, &key, &none, BPF_ANY), 0);
 	for (int i = 0; i < FIXTURES; i++) {
 		struct frame frame = frame_of(&fixtures[i]);
 		expect(*state, &frame, STEER_PASS_UNCONFIGURED, fixtures[i].name);
@@ -296,7 +276,7 @@ static void a_merged_frame_is_the_kernels(void **state)
 		if (!taken(fixtures[i].expected) || !tc_can_run(&frame))
 			continue;
 		assert_return_code(steer_counters(bench->tc_maps.counters, before), 0);
-		assert_return_code(bpf_prog_test_run_opts(bench->tc_fd, &opts), 0);
+		assert_return_code(bpf_prog_test_run_opts(bench->tc.entry, &opts), 0);
 		assert_return_code(steer_counters(bench->tc_maps.counters, after), 0);
 		assert_int_equal(opts.retval, (uint32_t)TC_ACT_UNSPEC);
 		assert_int_equal(after[STEER_PASS_MERGED], before[STEER_PASS_MERGED] + 1);
@@ -315,12 +295,12 @@ static void changed_bytes_leave_both_programs_of_one_mind(void **state)
 			struct frame changed = frame;
 			seed = seed * 1664525 + 1013904223; // Numerical Recipes
 			changed.bytes[at] ^= (uint8_t)(1 + (seed >> 16) % 255);
-			enum steer_counter xdp = run(bench->xdp_fd, bench->xdp_maps.counters,
+			enum steer_counter xdp = run(bench->xdp.entry, bench->xdp_maps.counters,
 				&changed, &action, fixtures[i].name);
 			assert_int_equal(action, xdp_action(xdp));
 			if (!tc_can_run(&changed))
 				continue;
-			assert_int_equal(run(bench->tc_fd, bench->tc_maps.counters, &changed,
+			assert_int_equal(run(bench->tc.entry, bench->tc_maps.counters, &changed,
 						 &action, fixtures[i].name),
 				xdp);
 		}
@@ -336,8 +316,8 @@ static void without_a_socket_the_relays_frames_pass(void **state)
 	bench->socket = -1;
 	for (int i = 0; i < FIXTURES; i++) {
 		struct frame frame = frame_of(&fixtures[i]);
-		enum steer_counter counter = run(
-			bench->xdp_fd, bench->xdp_maps.counters, &frame, &action, fixtures[i].name);
+		enum steer_counter counter = run(bench->xdp.entry, bench->xdp_maps.counters, &frame,
+			&action, fixtures[i].name);
 		assert_int_equal(action, XDP_PASS);
 		assert_int_equal(
 			counter, taken(fixtures[i].expected) || dropped(fixtures[i].expected)
@@ -346,7 +326,7 @@ static void without_a_socket_the_relays_frames_pass(void **state)
 	}
 }
 
-static void another_configuration_replaces_the_first(void **state)
+static void only_what_is_configured_is_taken(void **state)
 {
 	struct bench *bench = *state;
 	struct steer_config config = {
@@ -392,8 +372,7 @@ static void another_configuration_replaces_the_first(void **state)
 			.port = 5349},
 	};
 
-	assert_return_code(steer_maps_fill(&bench->xdp_maps, &config), 0);
-	assert_return_code(steer_maps_fill(&bench->tc_maps, &config), 0);
+	bench_reload(bench, &config);
 	for (size_t i = 0; i < sizeof(now) / sizeof(now[0]); i++) {
 		struct frame frame = frame_of(&now[i]);
 		expect(bench, &frame, now[i].expected, now[i].name);
@@ -460,14 +439,13 @@ static void families_are_not_mixed_up(void **state)
 	struct frame frame = frame_of(&fixture);
 
 	config.address_count = 2; // the IPv4 ones
-	assert_return_code(steer_maps_fill(&bench->xdp_maps, &config), 0);
-	assert_return_code(steer_maps_fill(&bench->tc_maps, &config), 0);
+	bench_reload(bench, &config);
 	memset(frame.bytes + ETH_HLEN + 24, 0, 16);
 	memcpy(frame.bytes + ETH_HLEN + 24, config.addresses[0].bytes, 4);
 	expect(bench, &frame, STEER_PASS_OTHER_ADDRESS, fixture.name);
 }
 
-static void a_full_list_can_be_replaced_by_another(void **state)
+static void a_full_list_of_addresses_fits(void **state)
 {
 	struct bench *bench = *state;
 	struct steer_config config = config_full();
@@ -480,8 +458,7 @@ static void a_full_list_can_be_replaced_by_another(void **state)
 			uint8_t bytes[4] = {10, (uint8_t)round, 0, (uint8_t)i};
 			config.addresses[i] = net_address_v4(bytes);
 		}
-		assert_return_code(steer_maps_fill(&bench->xdp_maps, &config), 0);
-		assert_return_code(steer_maps_fill(&bench->tc_maps, &config), 0);
+		bench_reload(bench, &config);
 		for (unsigned i = 0; i < STEER_ADDRESSES_MAX; i++) {
 			memcpy(frame.bytes + ETH_HLEN + 16, config.addresses[i].bytes, 4);
 			expect(bench, &frame, STEER_TAKE_CLIENT, "listed");
@@ -491,10 +468,11 @@ static void a_full_list_can_be_replaced_by_another(void **state)
 	}
 }
 
-static void a_wrong_configuration_is_refused(void **state)
+static void a_wrong_configuration_is_refused(void **)
 {
-	struct bench *bench = *state;
 	struct steer_config good = config_full(), bad[6];
+	struct steer_handles handles;
+	struct steer_kept kept;
 
 	for (int i = 0; i < 6; i++)
 		bad[i] = good;
@@ -505,10 +483,10 @@ static void a_wrong_configuration_is_refused(void **state)
 	bad[4].relay_first = 0;
 	bad[5].relay_first = 60000;
 	bad[5].relay_last = 59999;
-	for (int i = 0; i < 6; i++)
-		assert_int_equal(steer_maps_fill(&bench->xdp_maps, &bad[i]), -EINVAL);
-	struct frame frame = frame_of(&fixtures[0]);
-	expect(bench, &frame, fixtures[0].expected, fixtures[0].name);
+	for (int i = 0; i < 6; i++) {
+		assert_int_equal(steer_load(i % 2, &bad[i], &handles, &kept), -EINVAL);
+		assert_int_equal(kept.entry, -1);
+	}
 }
 
 static void every_counter_has_a_name_of_its_own(void **state)
@@ -527,8 +505,7 @@ static void every_counter_has_a_name_of_its_own(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			unconfigured_passes_everything, bench_open, bench_close),
+		CONFIGURED(unconfigured_passes_everything),
 		CONFIGURED(each_fixture_goes_where_it_should),
 		cmocka_unit_test(the_dataplane_can_parse_what_it_gets),
 		CONFIGURED(padding_behind_the_packet_is_fine),
@@ -537,11 +514,11 @@ int main(void)
 		CONFIGURED(a_merged_frame_is_the_kernels),
 		CONFIGURED(changed_bytes_leave_both_programs_of_one_mind),
 		CONFIGURED(without_a_socket_the_relays_frames_pass),
-		CONFIGURED(another_configuration_replaces_the_first),
+		CONFIGURED(only_what_is_configured_is_taken),
 		CONFIGURED(relayed_ports_move_while_it_works),
 		CONFIGURED(families_are_not_mixed_up),
-		CONFIGURED(a_full_list_can_be_replaced_by_another),
-		CONFIGURED(a_wrong_configuration_is_refused),
+		CONFIGURED(a_full_list_of_addresses_fits),
+		cmocka_unit_test(a_wrong_configuration_is_refused),
 		cmocka_unit_test(every_counter_has_a_name_of_its_own),
 	};
 

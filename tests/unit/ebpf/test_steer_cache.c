@@ -37,7 +37,7 @@ static int open_cache(void **state)
 	assert_int_equal(steer_cache_open(&table), 0);
 	clock_offset = table.clock_offset;
 	age_leases(FRESH);
-	assert_int_equal(steer_cache_load(&table, program, &fast), 0);
+	assert_int_equal(steer_cache_load(&table, &kept, &fast), 0);
 	assert_int_equal(steer_cache_switch(&fast, true), 0);
 	for (uint16_t w = 0; w < WORLD_WORKERS; w++) {
 		struct mappings *m = world.workers[w].mappings;

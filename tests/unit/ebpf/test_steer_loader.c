@@ -63,7 +63,7 @@ static int mounts_make(void **state)
 	return mount("bpf", "/sys/fs/bpf", "bpf", 0, NULL);
 }
 
-static struct steer_handles handles;
+static char foreign[STEER_NAME_SIZE];
 
 static struct steer_config config_one(enum who who)
 {
@@ -87,51 +87,39 @@ static uint32_t attached_id(void)
 // ---- the relay, as far as the kernel sees it: its program and its socket ----
 
 struct relay {
-	struct bpf_object *object;
+	struct steer_kept kept;
+	struct steer_handles handles;
 	int socket;
 };
 
-static struct bpf_object *object_open(void)
+static struct relay relay_load(bool xdp)
 {
-	char path[STEER_PATH_SIZE];
-	int file = steer_program_file(path);
+	const struct steer_config config = config_one(OURS);
+	struct relay relay = {.socket = -1};
 
-	assert_true(file >= 0);
-	struct bpf_object *object = bpf_object__open_file(path, NULL);
-	assert_non_null(object);
-	close(file);
-	return object;
+	assert_int_equal(steer_load(xdp, &config, &relay.handles, &relay.kept), 0);
+	return relay;
 }
 
-static void relay_listen(struct relay *relay, uint32_t queue)
-{
-	struct bpf_map *sockets = bpf_object__find_map_by_name(relay->object, "xsks_map");
-
-	relay->socket = steer_idle_socket();
-	assert_true(relay->socket >= 0);
-	assert_return_code(
-		bpf_map_update_elem(bpf_map__fd(sockets), &queue, &relay->socket, BPF_ANY), 0);
-}
-
-// The driver's way: the first program, attached without libxdp, to an interface without a program.
 static struct relay relay_start(uint32_t queue)
 {
-	struct relay relay = {.object = object_open()};
+	struct relay relay = relay_load(true);
 
-	assert_return_code(bpf_object__load(relay.object), 0);
-	struct bpf_program *program = bpf_object__next_program(relay.object, NULL);
-	assert_return_code(bpf_xdp_attach((int)if_nametoindex(PORT), bpf_program__fd(program),
-				   XDP_FLAGS_UPDATE_IF_NOEXIST, NULL),
-		0);
-	relay_listen(&relay, queue);
+	assert_int_not_equal(attached_id(), relay.kept.id);
+	assert_return_code(steer_attach(PORT, &relay.kept, foreign), 0);
+	assert_int_equal(attached_id(), relay.kept.id);
+	relay.socket = steer_idle_socket();
+	assert_int_equal(steer_add_socket(&relay.kept, queue, relay.socket), 0);
 	return relay;
 }
 
 // What SIGKILL does: descriptors are closed, attachments stay.
 static void relay_kill(struct relay *relay)
 {
-	close(relay->socket);
-	bpf_object__close(relay->object);
+	if (relay->socket >= 0)
+		close(relay->socket);
+	steer_handles_close(&relay->handles);
+	steer_kept_close(&relay->kept);
 }
 
 // A program that is not ours: XDP_PASS or TC_ACT_UNSPEC.
@@ -149,224 +137,136 @@ static int foreign_load(enum bpf_prog_type type, const char *name)
 
 // ---- XDP ----
 
-static void an_empty_interface_is_left_alone(void **state)
+static void an_empty_interface_gets_the_program_once(void **)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
+	struct relay relay = relay_load(true);
 
-	(void)state;
-	assert_int_equal(steer_detach_stale(PORT, foreign), 0);
-	assert_string_equal(foreign, "");
-	assert_int_equal(steer_configure(PORT, &config, &handles), -ENOENT);
-	assert_int_equal(steer_detach_stale("nothere", foreign), -ENODEV);
-	assert_int_equal(steer_configure("nothere", &config, &handles), -ENODEV);
-	assert_int_equal(steer_tc_attach("nothere", &config, &handles, foreign), -ENODEV);
-	assert_int_equal(steer_tc_detach("nothere"), -ENODEV);
+	assert_int_equal(steer_take_over(PORT, &relay.kept, foreign), 0);
+	assert_int_equal(attached_id(), 0);
+	assert_int_equal(steer_attach(PORT, &relay.kept, foreign), 1);
+	assert_int_equal(steer_attach(PORT, &relay.kept, foreign), 0);
+	assert_int_equal(attached_id(), relay.kept.id);
+	steer_detach(PORT, &relay.kept);
+	assert_int_equal(attached_id(), 0);
+	assert_int_equal(steer_take_over("nothere", &relay.kept, foreign), -ENODEV);
+	assert_int_equal(steer_attach("nothere", &relay.kept, foreign), -ENODEV);
+	assert_int_equal(steer_tc_attach("nothere", &relay.kept, foreign), -ENODEV);
+	relay_kill(&relay);
 }
 
-static void a_killed_relays_program_is_removed(void **state)
+static void a_killed_relays_program_is_replaced_or_removed(void **)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
+	struct relay relay = relay_start(0), next = relay_load(true);
+
+	relay_kill(&relay);
+	assert_int_equal(steer_take_over(PORT, &next.kept, foreign), 0);
+	assert_string_equal(foreign, "");
+	assert_int_equal(attached_id(), next.kept.id);
+	relay_kill(&next);
+	steer_detach(PORT, &STEER_KEPT_NONE);
+	assert_int_equal(attached_id(), 0);
+}
+
+static bool map_exists(uint32_t id)
+{
+	const int fd = bpf_map_get_fd_by_id(id);
+
+	return fd >= 0 && close(fd) == 0;
+}
+
+static void a_killed_relays_maps_are_freed(void **)
+{
+	static const char *const names[] = {STEER_PORTS_MAP, STEER_RULES4_MAP, STEER_RULES6_MAP,
+		STEER_BUDGETS_MAP, STEER_GUARD_MAP};
+	constexpr size_t count = sizeof(names) / sizeof(*names);
 	struct relay relay = relay_start(0);
+	struct bpf_map_info maps[count] = {};
 
-	(void)state;
-	assert_int_equal(steer_configure(PORT, &config, &handles), 0);
-	steer_handles_close(&handles);
+	for (size_t i = 0; i < count; i++) {
+		const int fd = steer_map_find(relay.kept.program, names[i]);
+		uint32_t size = sizeof(maps[i]);
+		assert_return_code(bpf_obj_get_info_by_fd(fd, &maps[i], &size), 0);
+		close(fd);
+		assert_true(map_exists(maps[i].id));
+	}
 	relay_kill(&relay);
+	for (size_t i = 0; i < count; i++)
+		for (int tries = 0; map_exists(maps[i].id); tries++) {
+			if (tries == 3000)
+				fail_msg("the map %s has stayed", names[i]);
+			nanosleep(&(struct timespec){.tv_nsec = 10 * 1000 * 1000}, NULL);
+		}
 	assert_int_not_equal(attached_id(), 0);
-	assert_int_equal(steer_detach_stale(PORT, foreign), 1);
-	assert_string_equal(foreign, "");
-	assert_int_equal(attached_id(), 0);
-	relay = relay_start(0); // its successor finds the interface free
+}
+
+static void a_generic_mode_program_gives_way_to_a_native_one(void **)
+{
+	const int ifindex = (int)if_nametoindex(PORT);
+	struct relay relay = relay_load(true);
+	uint32_t id = 0;
+
+	assert_return_code(bpf_xdp_attach(ifindex, relay.kept.entry, XDP_FLAGS_SKB_MODE, NULL), 0);
+	relay_kill(&relay);
+	relay = relay_start(0);
+	assert_return_code(bpf_xdp_query_id(ifindex, XDP_FLAGS_DRV_MODE, &id), 0);
+	assert_int_equal(id, relay.kept.id);
 	relay_kill(&relay);
 }
 
-static void a_generic_mode_program_is_removed_too(void **state)
+// Each call leaves the attached program where it is.
+static void is_refused(int error, const char *name)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct relay relay = {.object = object_open()};
+	struct relay second = relay_load(true);
+	const uint32_t id = attached_id();
 
-	(void)state;
-	assert_return_code(bpf_object__load(relay.object), 0);
-	struct bpf_program *program = bpf_object__next_program(relay.object, NULL);
-	assert_return_code(bpf_xdp_attach((int)if_nametoindex(PORT), bpf_program__fd(program),
-				   XDP_FLAGS_SKB_MODE, NULL),
-		0);
-	bpf_object__close(relay.object);
-	assert_int_equal(steer_detach_stale(PORT, foreign), 1);
-	assert_int_equal(attached_id(), 0);
+	assert_int_equal(steer_take_over(PORT, &second.kept, foreign), error);
+	assert_string_equal(foreign, name);
+	assert_int_equal(steer_attach(PORT, &second.kept, foreign), error);
+	assert_string_equal(foreign, name);
+	steer_detach(PORT, &second.kept);
+	assert_int_equal(attached_id(), id);
+	relay_kill(&second);
 }
 
-static void a_living_relays_program_stays(void **state)
+static void a_living_relays_program_stays(void **)
 {
 	static const uint32_t queues[] = {0, 37, STEER_QUEUES_MAX - 1};
-	char foreign[STEER_NAME_SIZE];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(queues) / sizeof(queues[0]); i++) {
 		struct relay relay = relay_start(queues[i]);
-		uint32_t id = attached_id();
-		assert_int_equal(steer_detach_stale(PORT, foreign), -EADDRINUSE);
-		assert_string_equal(foreign, "");
-		assert_int_equal(attached_id(), id);
+		is_refused(-EADDRINUSE, "");
 		relay_kill(&relay);
-		assert_int_equal(steer_detach_stale(PORT, foreign), 1);
 	}
 }
 
-static void a_foreign_program_stays_and_is_named(void **state)
+static void a_foreign_program_stays_and_is_named(void **)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	int program = foreign_load(BPF_PROG_TYPE_XDP, "somebody_else");
+	const int program = foreign_load(BPF_PROG_TYPE_XDP, "somebody_else");
 
-	(void)state;
 	assert_return_code(
 		bpf_xdp_attach((int)if_nametoindex(PORT), program, XDP_FLAGS_DRV_MODE, NULL), 0);
-	uint32_t id = attached_id();
-	assert_int_equal(steer_detach_stale(PORT, foreign), -EBUSY);
-	assert_string_equal(foreign, "somebody_else");
-	assert_int_equal(attached_id(), id);
-	assert_int_equal(steer_configure(PORT, &config, &handles), -ENOENT);
+	is_refused(-EBUSY, "somebody_else");
 	close(program);
 }
 
-static void a_wrong_configuration_is_refused(void **state)
+static void a_program_in_a_dispatcher_stays_and_is_named(void **)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	struct relay relay = relay_start(0);
+	// The one that libxdp gives AF_XDP sockets without a program of their own.
+	struct xdp_program *theirs = xdp_program__find_file("xsk_def_xdp_prog.o", "xdp", NULL);
 
-	(void)state;
-	config.relay_last = config.relay_first - 1;
-	assert_int_equal(steer_configure(PORT, &config, &handles), -EINVAL);
-	assert_int_equal(steer_tc_attach(PORT, &config, &handles, foreign), -EINVAL);
-	relay_kill(&relay);
-}
-
-// ---- XDP through libxdp's dispatcher ----
-
-static struct xdp_program *component_attach(struct xdp_program *program)
-{
-	assert_int_equal(libxdp_get_error(program), 0);
+	assert_int_equal(libxdp_get_error(theirs), 0);
 	assert_return_code(
-		xdp_program__attach(program, (int)if_nametoindex(PORT), XDP_MODE_NATIVE, 0), 0);
-	return program;
-}
-
-// The one that libxdp gives AF_XDP sockets without a program of their own.
-static struct xdp_program *foreign_component(void)
-{
-	return component_attach(xdp_program__find_file("xsk_def_xdp_prog.o", "xdp", NULL));
-}
-
-// Attaches ours as an operator with xdp-loader would.
-static struct xdp_program *our_component(struct relay *relay)
-{
-	relay->object = object_open();
-	return component_attach(xdp_program__from_bpf_obj(relay->object, "xdp"));
-}
-
-static void component_close(struct relay *relay, struct xdp_program *program)
-{
-	xdp_program__close(program);
-	bpf_object__close(relay->object);
-}
-
-// A kernel that refuses programs of type EXT cannot run a dispatcher; then libxdp attaches the
-// program alone, which the tests before have seen.
-static int dispatcher_network_make(void **state)
-{
-	static bool works;
-	char name[STEER_NAME_SIZE];
-	struct relay relay;
-
-	if (network_make(state))
-		return -1;
-	struct xdp_program *ours = our_component(&relay);
-	assert_return_code(steer_program_name(attached_id(), name), 0);
-	works = !strcmp(name, "xdp_dispatcher");
-	*state = &works;
-	if (!works)
-		print_message("no dispatcher with this kernel: %s is attached alone\n", name);
-	assert_return_code(
-		xdp_program__detach(ours, (int)if_nametoindex(PORT), XDP_MODE_NATIVE, 0), 0);
-	component_close(&relay, ours);
-	return 0;
-}
-
-static void dispatcher_needed(void **state)
-{
-	if (!*(bool *)*state) {
+		xdp_program__attach(theirs, (int)if_nametoindex(PORT), XDP_MODE_NATIVE, 0), 0);
+	if (steer_program_is(attached_id(), "xdp_dispatcher", foreign) != 0) {
+		xdp_program__close(theirs);
 		print_message("libxdp's dispatcher does not load on this kernel\n");
 		skip();
 	}
-}
-
-static void ours_is_found_in_a_dispatcher(void **state)
-{
-	char foreign[STEER_NAME_SIZE], name[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	struct relay relay;
-
-	dispatcher_needed(state);
-	struct xdp_program *ours = our_component(&relay);
-
-	relay_listen(&relay, 0);
-	assert_return_code(steer_program_name(attached_id(), name), 0);
-	assert_string_equal(name, "xdp_dispatcher");
-	assert_int_equal(steer_configure(PORT, &config, &handles), 0);
-	steer_handles_close(&handles);
-	assert_int_equal(steer_detach_stale(PORT, foreign), -EADDRINUSE);
-	close(relay.socket);
-	assert_int_equal(steer_detach_stale(PORT, foreign), 1);
-	assert_string_equal(foreign, "");
-	assert_int_equal(attached_id(), 0);
-	component_close(&relay, ours);
-}
-
-static void others_stay_in_the_dispatcher(void **state)
-{
-	char foreign[STEER_NAME_SIZE], name[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	struct relay relay;
-
-	dispatcher_needed(state);
-	struct xdp_program *theirs = foreign_component();
-
-	assert_int_equal(steer_detach_stale(PORT, foreign), -EBUSY);
-	assert_string_equal(foreign, xdp_program__name(theirs));
-	assert_int_equal(steer_configure(PORT, &config, &handles), -ENOENT);
-
-	struct xdp_program *ours = our_component(&relay);
-	assert_int_equal(steer_configure(PORT, &config, &handles), 0);
-	steer_handles_close(&handles);
-	assert_int_equal(steer_detach_stale(PORT, foreign), -EBUSY);
-	assert_string_equal(foreign, xdp_program__name(theirs));
-	assert_int_equal(steer_configure(PORT, &config, &handles), -ENOENT); // ours is gone
-	assert_return_code(steer_program_name(attached_id(), name), 0);
-	assert_string_equal(name, "xdp_dispatcher");
-	component_close(&relay, ours);
-	xdp_program__close(theirs);
-}
-
-static void a_dispatcher_one_cannot_look_into_stays(void **state)
-{
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	struct relay relay;
-
-	dispatcher_needed(state);
-	struct xdp_program *ours = our_component(&relay);
-
+	is_refused(-EBUSY, xdp_program__name(theirs));
 	assert_return_code(mount("none", "/sys/fs/bpf", "tmpfs", 0, NULL), 0);
-	assert_int_equal(steer_detach_stale(PORT, foreign), -EBUSY);
-	assert_string_equal(foreign, "xdp_dispatcher");
-	assert_int_equal(steer_configure(PORT, &config, &handles), -ENOENT);
+	is_refused(-EBUSY, "xdp_dispatcher");
 	assert_return_code(umount("/sys/fs/bpf"), 0);
-	assert_int_equal(steer_detach_stale(PORT, foreign), 1);
-	component_close(&relay, ours);
+	xdp_program__close(theirs);
 }
 
 // ---- tc ----
@@ -389,31 +289,29 @@ static unsigned filters_attached(uint32_t *id)
 	return count;
 }
 
-static void the_filter_takes_its_predecessors_place(void **state)
+static void the_filter_takes_its_predecessors_place(void **)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	uint32_t first = 0, second = 0;
+	struct relay first = relay_load(false), second = relay_load(false);
+	uint32_t id = 0;
 
-	(void)state;
-	assert_int_equal(steer_tc_detach(PORT), 0); // not even clsact
-	assert_int_equal(steer_tc_attach(PORT, &config, &handles, foreign), 0);
+	steer_tc_detach(PORT, &first.kept); // not even clsact
+	assert_int_equal(steer_tc_attach(PORT, &first.kept, foreign), 1);
+	assert_int_equal(steer_tc_attach(PORT, &first.kept, foreign), 0);
 	assert_string_equal(foreign, "");
-	steer_handles_close(&handles);
-	assert_int_equal(filters_attached(&first), 1);
-	assert_int_equal(steer_tc_attach(PORT, &config, &handles, foreign), 0);
-	steer_handles_close(&handles);
-	assert_int_equal(filters_attached(&second), 1);
-	assert_int_not_equal(first, second);
-	assert_int_equal(steer_tc_detach(PORT), 0);
-	assert_int_equal(filters_attached(&first), 0);
-	assert_int_equal(steer_tc_detach(PORT), 0);
+	assert_int_equal(filters_attached(&id), 1);
+	assert_int_equal(id, first.kept.id);
+	relay_kill(&first);
+	assert_int_equal(steer_tc_attach(PORT, &second.kept, foreign), 1);
+	assert_int_equal(filters_attached(&id), 1);
+	assert_int_equal(id, second.kept.id);
+	steer_tc_detach(PORT, &second.kept);
+	assert_int_equal(filters_attached(&id), 0);
+	relay_kill(&second);
 }
 
 static void a_foreign_filter_stays_and_is_named(void **state)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
+	struct relay relay = relay_load(false);
 	uint32_t before = 0, after = 0;
 	int program = foreign_load(BPF_PROG_TYPE_SCHED_CLS, "somebody_else");
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex(PORT),
@@ -424,11 +322,12 @@ static void a_foreign_filter_stays_and_is_named(void **state)
 	assert_return_code(bpf_tc_hook_create(&hook), 0);
 	assert_return_code(bpf_tc_attach(&hook, &opts), 0);
 	assert_int_equal(filters_attached(&before), 1);
-	assert_int_equal(steer_tc_attach(PORT, &config, &handles, foreign), -EBUSY);
+	assert_int_equal(steer_tc_attach(PORT, &relay.kept, foreign), -EBUSY);
 	assert_string_equal(foreign, "somebody_else");
-	assert_int_equal(steer_tc_detach(PORT), 0);
+	steer_tc_detach(PORT, &relay.kept);
 	assert_int_equal(filters_attached(&after), 1);
 	assert_int_equal(before, after);
+	relay_kill(&relay);
 	close(program);
 }
 
@@ -478,50 +377,46 @@ static void counter_reaches(int counters, enum steer_counter counter, uint64_t v
 // On its way to tc the outermost tag has moved from the frame into the metadata.
 static void tags_count_for_tc_wherever_they_are(void **state)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
-	assert_int_equal(steer_tc_attach(PORT, &config, &handles, foreign), 0);
+	struct relay relay = relay_load(false);
+	assert_int_equal(steer_tc_attach(PORT, &relay.kept, foreign), 1);
 	static const char *const names[] = {"v4 listen port", "v4 VLAN", "v4 QinQ", "v6 QinQ"};
 
 	(void)state;
 	for (unsigned i = 0; i < 4; i++) {
 		struct frame frame = frame_of(fixture_named(names[i]));
 		wire_send(&frame);
-		counter_reaches(handles.counters, STEER_TAKE_CLIENT, i + 1);
+		counter_reaches(relay.handles.counters, STEER_TAKE_CLIENT, i + 1);
 	}
 	struct frame frame = frame_of(fixture_named("v4 three tags"));
 	wire_send(&frame);
-	counter_reaches(handles.counters, STEER_PASS_TAGS, 1);
-	counter_reaches(handles.counters, STEER_TAKE_CLIENT, 4);
-	steer_handles_close(&handles);
+	counter_reaches(relay.handles.counters, STEER_PASS_TAGS, 1);
+	counter_reaches(relay.handles.counters, STEER_TAKE_CLIENT, 4);
+	relay_kill(&relay);
 }
 
 static void xdp_takes_frames_from_a_wire(void **state)
 {
-	struct steer_config config = config_one(OURS);
 	struct relay relay = relay_start(0);
-	assert_int_equal(steer_configure(PORT, &config, &handles), 0);
 	struct frame ours = frame_of(fixture_named("v6 QinQ"));
 	struct frame echo = frame_of(fixture_named("v4 echo request"));
 
 	(void)state;
 	wire_send(&ours);
-	counter_reaches(handles.counters, STEER_TAKE_CLIENT, 1);
+	counter_reaches(relay.handles.counters, STEER_TAKE_CLIENT, 1);
 	wire_send(&echo);
-	counter_reaches(handles.counters, STEER_PASS_ICMP, 1);
+	counter_reaches(relay.handles.counters, STEER_PASS_ICMP, 1);
 	close(relay.socket);
+	relay.socket = -1;
 	wire_send(&ours);
-	counter_reaches(handles.counters, STEER_PASS_NO_SOCKET, 1);
-	steer_handles_close(&handles);
-	bpf_object__close(relay.object);
+	counter_reaches(relay.handles.counters, STEER_PASS_NO_SOCKET, 1);
+	relay_kill(&relay);
 }
 
 // A driver may map no more than the Ethernet header; a TAP told to does the same with what it is
 // given in pieces.
 static void tc_reads_headers_that_are_not_mapped(void **state)
 {
-	char foreign[STEER_NAME_SIZE];
-	struct steer_config config = config_one(OURS);
+	struct relay relay = relay_load(false);
 	struct frame frame = frame_of(fixture_named("v6 packet too big in QinQ"));
 	struct ifreq request = {
 		.ifr_name = "pieces", .ifr_flags = IFF_TAP | IFF_NO_PI | IFF_NAPI | IFF_NAPI_FRAGS};
@@ -539,29 +434,26 @@ static void tc_reads_headers_that_are_not_mapped(void **state)
 	}
 	assert_return_code(ioctl(tap, TUNSETIFF, &request), 0);
 	command("ip link set pieces up");
-	assert_int_equal(steer_tc_attach("pieces", &config, &handles, foreign), 0);
+	assert_int_equal(steer_tc_attach("pieces", &relay.kept, foreign), 1);
 	assert_int_equal(writev(tap, pieces, 3), frame.length);
-	counter_reaches(handles.counters, STEER_TAKE_ICMP_ERROR, 1);
-	counter_reaches(handles.counters, STEER_PASS_MALFORMED, 0);
-	steer_handles_close(&handles);
+	counter_reaches(relay.handles.counters, STEER_TAKE_ICMP_ERROR, 1);
+	counter_reaches(relay.handles.counters, STEER_PASS_MALFORMED, 0);
+	relay_kill(&relay);
 	close(tap);
 }
 
-#define DISPATCHER(test) cmocka_unit_test_setup(test, dispatcher_network_make)
-#define NETWORK(test)    cmocka_unit_test_setup(test, network_make)
+#define NETWORK(test) cmocka_unit_test_setup(test, network_make)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		NETWORK(an_empty_interface_is_left_alone),
-		NETWORK(a_killed_relays_program_is_removed),
-		NETWORK(a_generic_mode_program_is_removed_too),
+		NETWORK(an_empty_interface_gets_the_program_once),
+		NETWORK(a_killed_relays_program_is_replaced_or_removed),
+		NETWORK(a_killed_relays_maps_are_freed),
+		NETWORK(a_generic_mode_program_gives_way_to_a_native_one),
 		NETWORK(a_living_relays_program_stays),
 		NETWORK(a_foreign_program_stays_and_is_named),
-		NETWORK(a_wrong_configuration_is_refused),
-		DISPATCHER(ours_is_found_in_a_dispatcher),
-		DISPATCHER(others_stay_in_the_dispatcher),
-		DISPATCHER(a_dispatcher_one_cannot_look_into_stays),
+		NETWORK(a_program_in_a_dispatcher_stays_and_is_named),
 		NETWORK(the_filter_takes_its_predecessors_place),
 		NETWORK(a_foreign_filter_stays_and_is_named),
 		NETWORK(tags_count_for_tc_wherever_they_are),

@@ -85,7 +85,7 @@ static int join(unsigned count)
 
 static int open_port(const struct nic_model *model, unsigned workers, uint16_t queues)
 {
-	port_end(&port);
+	port_end(&port, false);
 	nic.model = *model;
 	config.queues = queues;
 	port_init(&port, &config, 0, workers);
