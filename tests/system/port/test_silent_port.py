@@ -35,9 +35,9 @@ def threads(workers):
 
 
 @contextlib.contextmanager
-def failing(error, workers=True, when=""):
+def failing(error, workers=True):
     """Each sendto of the workers, or of the others, ends with that error and does nothing."""
-    command = ["strace", "-qq", "-o", "/dev/null", "-e", "trace=sendto", "-e", f"inject=sendto:error={error}{when}"]
+    command = ["strace", "-qq", "-o", "/dev/null", "-e", "trace=sendto", "-e", f"inject=sendto:error={error}"]
     for thread in threads(workers):
         command += ["-p", str(thread)]
     tracer = subprocess.Popen(command, stdin=subprocess.DEVNULL)
@@ -95,8 +95,7 @@ def log():
 def silent():
     one, peer = call()
     with always_a_program("r1", ("ip", "-n", lab.NS_RELAY)):
-        # Main wakes the kernel three times. What it sends after that opens the port.
-        with failing("EAGAIN"), failing("EAGAIN", workers=False, when=":when=1..3"):
+        with failing("EAGAIN"), failing("EAGAIN", workers=False):
             begin = time.monotonic()
             one.send_channel(0x4000, b"lost")
             lab.wait_for(lambda: "no longer accepts packets" in log(), 5, "a word about it")
