@@ -55,29 +55,48 @@ static unsigned count_features(const char *name)
 	return ethtool_ask(name, &command) == 0 && command.head.sset_mask ? command.count : 0;
 }
 
+// Returns the features' names, which the caller frees, or NULL.
+static struct ethtool_gstrings *read_names(const char *name)
+{
+	const unsigned count = count_features(name);
+	struct ethtool_gstrings *names =
+		count ? calloc(1, sizeof(*names) + (size_t)count * ETH_GSTRING_LEN) : nullptr;
+	if (!names)
+		return nullptr;
+	*names = (struct ethtool_gstrings){
+		.cmd = ETHTOOL_GSTRINGS, .string_set = ETH_SS_FEATURES, .len = count};
+	if (ethtool_ask(name, names) == 0 && names->len <= count)
+		return names;
+	free(names);
+	return nullptr;
+}
+
+// Returns the feature's place in the list, or the list's length.
+static unsigned find_feature(const struct ethtool_gstrings *names, const char *feature)
+{
+	unsigned at = 0;
+	while (at < names->len && strncmp((const char *)names->data + at * ETH_GSTRING_LEN, feature,
+					  ETH_GSTRING_LEN) != 0)
+		at++;
+	return at;
+}
+
 static bool is_active(const struct ethtool_gfeatures *values, const struct ethtool_gstrings *names,
 	const char *feature)
 {
-	for (unsigned i = 0; i < names->len; i++)
-		if (strncmp((const char *)names->data + i * ETH_GSTRING_LEN, feature,
-			    ETH_GSTRING_LEN) == 0)
-			return values->features[i / 32].active >> (i % 32) & 1;
-	return false;
+	const unsigned at = find_feature(names, feature);
+	return at < names->len && values->features[at / 32].active >> (at % 32) & 1;
 }
 
 static void read_features(struct interface_facts *out)
 {
-	unsigned count = count_features(out->name), blocks = (count + 31) / 32;
-	struct ethtool_gstrings *names =
-		calloc(1, sizeof(*names) + (size_t)count * ETH_GSTRING_LEN);
+	struct ethtool_gstrings *names = read_names(out->name);
+	const unsigned blocks = names ? (names->len + 31) / 32 : 0;
 	struct ethtool_gfeatures *values =
 		calloc(1, sizeof(*values) + blocks * sizeof(values->features[0]));
-	if (count && names && values) {
-		*names = (struct ethtool_gstrings){
-			.cmd = ETHTOOL_GSTRINGS, .string_set = ETH_SS_FEATURES, .len = count};
+	if (names && values) {
 		*values = (struct ethtool_gfeatures){.cmd = ETHTOOL_GFEATURES, .size = blocks};
-		if (ethtool_ask(out->name, names) == 0 && names->len <= count &&
-			ethtool_ask(out->name, values) == 0) {
+		if (ethtool_ask(out->name, values) == 0) {
 			const bool gro = is_active(values, names, "rx-gro");
 			out->rx_udp_gro_forwarding =
 				gro && is_active(values, names, "rx-udp-gro-forwarding");
@@ -88,6 +107,26 @@ static void read_features(struct interface_facts *out)
 	}
 	free(names);
 	free(values);
+}
+
+int ethtool_set_feature(const char *name, const char *feature, bool on)
+{
+	struct ethtool_gstrings *names = read_names(name);
+	if (!names)
+		return -EOPNOTSUPP;
+	const unsigned at = find_feature(names, feature), blocks = (names->len + 31) / 32;
+	struct ethtool_sfeatures *values =
+		calloc(1, sizeof(*values) + blocks * sizeof(values->features[0]));
+	int result = values ? -EOPNOTSUPP : -ENOMEM;
+	if (values && at < names->len) {
+		*values = (struct ethtool_sfeatures){.cmd = ETHTOOL_SFEATURES, .size = blocks};
+		values->features[at / 32].valid = 1u << (at % 32);
+		values->features[at / 32].requested = (uint32_t)on << (at % 32);
+		result = ethtool_ask(name, values);
+	}
+	free(names);
+	free(values);
+	return result;
 }
 
 // ---- drivers ----

@@ -2,8 +2,6 @@
 // See topology.h. The kernel lists CPUs and nodes in the same format as ports.
 #include "lib/host/topology.h"
 
-#include "lib/net/port_set.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,14 +35,20 @@ static void read_list(topology_reader *read, const char *path, struct port_set *
 	port_set_parse(out, text);
 }
 
-static unsigned read_core(topology_reader *read, unsigned cpu)
+void topology_read_siblings(topology_reader *read, unsigned cpu, struct port_set *out)
 {
 	char path[PATH_SIZE];
+
+	snprintf(path, sizeof(path), CPUS "cpu%u/topology/thread_siblings_list", cpu);
+	read_list(read, path, out);
+}
+
+static unsigned read_core(topology_reader *read, unsigned cpu)
+{
 	struct port_set siblings;
 	unsigned first = 0;
 
-	snprintf(path, sizeof(path), CPUS "cpu%u/topology/thread_siblings_list", cpu);
-	read_list(read, path, &siblings);
+	topology_read_siblings(read, cpu, &siblings);
 	while (first < cpu && !port_set_has(&siblings, first))
 		first++;
 	return first;

@@ -3,6 +3,8 @@
 // call these functions.
 #pragma once
 
+#include "lib/net/port_set.h"
+
 #include <sched.h>
 #include <stdint.h>
 
@@ -37,3 +39,5 @@ topology_reader topology_read_line; // reads the real file
 // Reads /sys/devices/system through `read`. `allowed` is the affinity mask. If files are missing,
 // each CPU counts as a core of its own, on node 0.
 void topology_read(struct topology *out, const cpu_set_t *allowed, topology_reader *read);
+// Reads the online CPUs of the physical core that `cpu` is on.
+void topology_read_siblings(topology_reader *read, unsigned cpu, struct port_set *out);
