@@ -19,13 +19,15 @@ static_assert(
 enum { TABLE_MIN = 64 };
 
 // mlx5 mixes source and destination before it hashes them (mlx5e_tir_builder_build_rss). A version
-// that can switch that off reports it as a transform.
-static bool is_always_symmetric(const char *interface, const struct ethtool_rss *rss)
+// that can switch that off reports it as a transform. ena reports Toeplitz, but starts the hash
+// with all bits set (ena_set_rxfh), and the NIC reads the key in another order.
+static bool has_own_hash(const char *interface, const struct ethtool_rss *rss)
 {
 	struct interface_facts facts = {0};
 	snprintf(facts.name, sizeof(facts.name), "%s", interface);
 	ethtool_read(&facts);
-	return strcmp(facts.driver, "mlx5_core") == 0 && rss->transform == 0;
+	return strcmp(facts.driver, "ena") == 0 ||
+	       (strcmp(facts.driver, "mlx5_core") == 0 && rss->transform == 0);
 }
 
 unsigned rss_kernel_table_size(const char *interface)
@@ -33,7 +35,7 @@ unsigned rss_kernel_table_size(const char *interface)
 	struct ethtool_rss rss;
 	if (ethtool_rss_read(interface, &rss) != 0 || rss.key_size < RSS_KEY_MIN ||
 		rss.entries < TABLE_MIN || (rss.entries & (rss.entries - 1)) ||
-		is_always_symmetric(interface, &rss))
+		has_own_hash(interface, &rss))
 		return 0;
 	return rss.entries;
 }
@@ -52,9 +54,12 @@ int rss_kernel_program(const char *interface, const struct rss_plan *plan,
 	rss.transform = 0;
 	memcpy(rss.key, plan->key, rss.key_size);
 	ethtool_rss_hash_ports(&rss);
+	// The key goes first, because bnxt_en may refuse it, and restarts the NIC for each table.
+	result = ethtool_rss_write(interface, &rss);
 	for (unsigned i = 0; i < rss.entries; i++)
 		rss.table[i] = queue_of(context, rss_plan_entry(plan, i), i);
-	result = ethtool_rss_write(interface, &rss);
+	if (result == 0)
+		result = ethtool_rss_write(interface, &rss);
 	if (result)
 		ethtool_rss_write(interface, &before);
 	return result;
