@@ -59,6 +59,12 @@ int interface_index(const char *name)
 	return result ? result : request.ifr_ifindex;
 }
 
+uint32_t interface_mtu(const char *name)
+{
+	struct ifreq request = {0};
+	return ask(name, SIOCGIFMTU, &request) == 0 ? (uint32_t)request.ifr_mtu : 0;
+}
+
 bool interface_has_carrier(const char *name)
 {
 	struct ifreq request = {0};

@@ -14,6 +14,8 @@ int interface_facts(const char *name, struct interface_facts *out);
 int interface_link_facts(const char *name, struct interface_facts *out);
 // Returns the interface's index. The index changes if the interface is deleted and created again.
 int interface_index(const char *name);
+// Returns the MTU, or 0 if the interface does not exist.
+uint32_t interface_mtu(const char *name);
 // Returns true if the link has a carrier.
 bool interface_has_carrier(const char *name);
 int interface_set_mac(const char *name, const uint8_t mac[static 6]);

@@ -55,6 +55,7 @@ struct footprint_port footprint_port_of(
 	if (port->type == CONFIG_PORT_AF_XDP) {
 		out.queues = facts ? interface_queues_plan(facts, out.queues).served : 1;
 		out.card = facts && interface_is_nic(facts);
+		out.mtu = facts ? interface_xdp_mtu(facts) : out.mtu;
 	}
 	return out;
 }

@@ -5,8 +5,6 @@
 
 #include <sys/param.h>
 
-#include <string.h>
-
 static unsigned channels_most(const struct interface_facts *facts)
 {
 	return facts->combined_queues ? facts->combined_queues_max
@@ -22,11 +20,19 @@ bool interface_queues_adjustable(const struct interface_facts *facts)
 unsigned interface_queues_most(const struct interface_facts *facts)
 {
 	const unsigned there = interface_receive_queues(facts);
-	// These drivers need the unused half for XDP (interface_predict_xdp).
-	const bool halves = strcmp(facts->driver, "ena") == 0 || strcmp(facts->driver, "gve") == 0;
 	if (!interface_queues_adjustable(facts))
 		return there;
-	return MAX(there, channels_most(facts) / (halves ? 2 : 1));
+	if (!interface_xdp_rules(facts)->half_queues)
+		return MAX(there, channels_most(facts));
+	const unsigned half = (facts->combined_queues_max + facts->tx_queues_max) / 2;
+	return MAX(1u, MIN(half, channels_most(facts)));
+}
+
+static bool suits_driver(const struct interface_facts *facts)
+{
+	return !interface_xdp_rules(facts)->half_queues ||
+	       (interface_receive_queues(facts) <= interface_queues_most(facts) &&
+		       facts->rx_queues == facts->tx_queues);
 }
 
 struct interface_queues interface_queues_plan(const struct interface_facts *facts, unsigned wanted)
@@ -35,6 +41,7 @@ struct interface_queues interface_queues_plan(const struct interface_facts *fact
 	if (!interface_queues_adjustable(facts))
 		return (struct interface_queues){.served = there};
 	const unsigned served = MIN(wanted, interface_queues_most(facts));
-	const bool keeps = served == there || (served < there && facts->rss_entries >= served);
-	return (struct interface_queues){.served = served, .channels = keeps ? 0 : served};
+	const bool reaches = served == there || (served < there && facts->rss_entries >= served);
+	const unsigned channels = reaches && suits_driver(facts) ? 0 : served;
+	return (struct interface_queues){.served = served, .channels = channels};
 }

@@ -3,6 +3,7 @@
 //
 // A new number of channels takes the link down for a moment, and ice refuses it while RDMA is
 // loaded. So a NIC with too many channels keeps them, and its RSS table leaves the rest out.
+// Only a driver that needs half of its queues for XDP has to give them up.
 #pragma once
 
 #include "lib/net/interface_verdict.h"

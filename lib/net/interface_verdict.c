@@ -12,6 +12,7 @@
 
 #include <linux/if_arp.h>
 #include <linux/if_bonding.h>
+#include <linux/if_ether.h>
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -158,10 +159,16 @@ static void judge_member(const struct interface_facts *facts, enum interface_use
 static void judge_mtu(const struct interface_facts *facts, enum interface_use use,
 	struct interface_verdict *verdict)
 {
-	uint32_t most = use == INTERFACE_AF_XDP ? INTERFACE_XDP_MTU_MAX : INTERFACE_PACKET_MTU_MAX;
+	const uint32_t most = use == INTERFACE_AF_XDP ? interface_xdp_rules(facts)->mtu_max
+						      : INTERFACE_PACKET_MTU_MAX;
 
-	if (facts->mtu <= most)
+	if ((use == INTERFACE_AF_XDP ? interface_xdp_mtu(facts) : facts->mtu) <= most)
 		return;
+	if (use == INTERFACE_AF_XDP && facts->needs_jumbo && interface_xdp_rules(facts)->lowers_mtu)
+		judge(verdict, INTERFACE_REFUSED,
+			"af_xdp would lower its MTU to 1500, and containers or tunnels on this "
+			"machine may need %u; set port = af_packet:%s",
+			facts->mtu, facts->name);
 	// A bond sets the MTU of its members.
 	const char *name = interface_is_bonded(facts) ? facts->master : facts->name;
 	command(verdict, "ip link set %s mtu 1500", SHELL_WORD(name));
@@ -196,6 +203,7 @@ static void judge_queues(
 {
 	const unsigned there = interface_receive_queues(facts), most = interface_queues_most(facts);
 	const bool fixed = !interface_queues_adjustable(facts);
+	const bool halves = !fixed && interface_xdp_rules(facts)->half_queues;
 
 	// A TAP has as many as its program has opened.
 	if (facts->combined_queues_max > 0 && facts->combined_queues + facts->rx_queues == 0)
@@ -203,7 +211,7 @@ static void judge_queues(
 			"it has no queue yet; start the program at its other end (a virtual "
 			"machine, a "
 			"VPN) first");
-	if (wanted > most)
+	if (wanted > most && !halves) // such a port takes the half that XDP leaves
 		judge(verdict, INTERFACE_REFUSED,
 			"queues=%u, but the interface has %u; see \"ethtool -l %s\"", wanted, most,
 			SHELL_WORD(facts->name));
@@ -215,7 +223,7 @@ static void judge_queues(
 	}
 	if (facts->rx_queues > 0 && facts->combined_queues > 0)
 		command(verdict, "ethtool -L %s rx 0 tx 0", SHELL_WORD(facts->name));
-	else if (facts->rx_queues > facts->tx_queues)
+	else if (facts->rx_queues > facts->tx_queues && !halves)
 		command(verdict, "ethtool -L %s rx %u", SHELL_WORD(facts->name),
 			facts->tx_queues ? facts->tx_queues : 1);
 	if (verdict->command[0])
@@ -302,54 +310,55 @@ bool interface_bond_sends(const struct interface_facts *facts)
 
 // ---- what drivers ask of XDP ----
 
-enum { GVE_MTU_MAX = 2032 }; // a buffer of 2 KiB, less the Ethernet header and a pad
+static const struct interface_xdp_rules xdp_rules[] = {
+	// ena_xdp_allowed. Its own limit for the MTU, 3498, is above the relay's.
+	{"ena", INTERFACE_XDP_MTU_MAX, .lowers_mtu = true, .half_queues = true},
+	// gve_verify_xdp_configuration: a buffer of 2 KiB, less the Ethernet header and a pad. The
+	// facts do not show its other reasons: header split, and a queue format without XDP.
+	{"gve", 2048 - 14 - 2, .lowers_mtu = true, .half_queues = true, .no_merging = true},
+	// ice_xdp_setup_prog: a buffer of 3 KiB, less the Ethernet header, two tags and the FCS.
+	// The facts do not show its other reasons: legacy-rx, and too few free transmit queues.
+	{.driver = "ice", .mtu_max = 3072 - 14 - 8 - 4},
+	{.mtu_max = INTERFACE_XDP_MTU_MAX},
+};
+
+const struct interface_xdp_rules *interface_xdp_rules(const struct interface_facts *facts)
+{
+	const struct interface_xdp_rules *rules = xdp_rules;
+
+	while (rules->driver && strcmp(rules->driver, facts->driver) != 0)
+		rules++;
+	return rules;
+}
+
+// The clouds' ways to the Internet carry no more than 1500 bytes. A bond sets the MTU of its
+// members.
+uint32_t interface_xdp_mtu(const struct interface_facts *facts)
+{
+	const struct interface_xdp_rules *rules = interface_xdp_rules(facts);
+	const bool may_lower = rules->lowers_mtu && !facts->master[0] && !facts->needs_jumbo;
+
+	return may_lower && facts->mtu > rules->mtu_max ? ETH_DATA_LEN : facts->mtu;
+}
 
 static void refuse_xdp(
 	const struct interface_facts *facts, const char *why, struct interface_verdict *verdict)
 {
-	if (verdict->command[0])
-		judge(verdict, INTERFACE_REFUSED,
-			"%s refuses XDP %s; run \"%s\", or set port = af_packet:%s", facts->driver,
-			why, verdict->command, facts->name);
-	else
-		judge(verdict, INTERFACE_REFUSED, "%s refuses XDP %s; set port = af_packet:%s",
-			facts->driver, why, facts->name);
-}
-
-// Checks that there is a transmit queue for XDP beside each one that is in use.
-static void doubt_queues(
-	const struct interface_facts *facts, unsigned most, struct interface_verdict *verdict)
-{
-	if (most == 0 || 2 * (facts->combined_queues + facts->tx_queues) <= most)
-		return;
-	if (most >= 2)
-		command_queues(facts, most / 2, verdict);
-	refuse_xdp(facts, "with more than half of its queues in use", verdict);
-}
-
-static void doubt_merging(
-	const struct interface_facts *facts, bool gro_hw, struct interface_verdict *verdict)
-{
-	if (!facts->rx_lro && !gro_hw)
-		return;
-	command(verdict, "ethtool -K %s %s off", SHELL_WORD(facts->name),
-		facts->rx_lro ? "lro" : "rx-gro-hw");
-	refuse_xdp(facts, "while the NIC merges packets", verdict);
+	judge(verdict, INTERFACE_REFUSED, "%s refuses XDP %s; set port = af_packet:%s",
+		facts->driver, why, facts->name);
 }
 
 struct interface_verdict interface_predict_xdp(const struct interface_facts *facts)
 {
 	struct interface_verdict verdict = {0};
 
-	if (strcmp(facts->driver, "ena") == 0) {
-		doubt_queues(facts, facts->combined_queues_max, &verdict);
-	} else if (strcmp(facts->driver, "gve") == 0) {
-		if (facts->mtu > GVE_MTU_MAX) {
-			command(&verdict, "ip link set %s mtu 1500", SHELL_WORD(facts->name));
-			refuse_xdp(facts, "with this MTU", &verdict);
-		}
-		doubt_queues(facts, facts->tx_queues_max, &verdict);
-		doubt_merging(facts, facts->rx_gro_hw, &verdict);
+	if (interface_xdp_rules(facts)->half_queues) {
+		if (facts->combined_queues_max + facts->tx_queues_max == 1)
+			refuse_xdp(facts, "on a NIC with a single queue", &verdict);
+	} else if (strcmp(facts->driver, "ice") == 0) {
+		// In its safe mode, the driver has one queue and no RSS (ice_xdp_safe_mode).
+		if (facts->combined_queues == 1 && facts->rss_entries == 0)
+			refuse_xdp(facts, "without its DDP package, ice.pkg", &verdict);
 	} else if (strcmp(facts->driver, "hv_netvsc") == 0) {
 		// The program would run on the virtual function, where no socket takes its packets.
 		// The host may add that function at any time.

@@ -75,6 +75,20 @@ struct interface_facts {
 	// True for a virtio NIC whose receive offloads (packet merging or partial checksums) cannot
 	// be turned off.
 	bool fixed_offloads;
+	// Containers or tunnels of this machine may rely on an MTU above 1500. Only relayctl and
+	// the control plane find that out, so the dataplane obeys a port that the operator has
+	// written.
+	bool needs_jumbo;
+};
+
+// The conditions on which a NIC's driver takes an XDP program. The dataplane meets those that the
+// NIC's defaults break, because an operator's command would last only until the next boot.
+struct interface_xdp_rules {
+	const char *driver;
+	uint32_t mtu_max;
+	bool lowers_mtu;  // a cloud's DHCP server sets the MTU, so the dataplane may lower it
+	bool half_queues; // each channel needs a receive queue and two transmit queues
+	bool no_merging;  // LRO and hardware GRO must be off
 };
 
 enum interface_judgement {
@@ -97,9 +111,14 @@ struct interface_verdict {
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
 
-// Predicts whether XDP will work with the interface's driver and current settings. It assumes a
-// driver version that has native XDP. The prediction can be wrong, so the dataplane tries XDP
-// anyway. Two results mean trouble:
+// Returns the rules of the interface's driver. An unknown driver has only the relay's MTU limit.
+const struct interface_xdp_rules *interface_xdp_rules(const struct interface_facts *facts);
+// Returns the MTU that the interface has while an af_xdp port serves it.
+uint32_t interface_xdp_mtu(const struct interface_facts *facts);
+
+// Predicts whether XDP will work once the dataplane has set the NIC up. It assumes a driver version
+// that has native XDP. The prediction can be wrong, so the dataplane tries XDP anyway. Two results
+// mean trouble:
 //  - INTERFACE_REFUSED: the driver will refuse the XDP program.
 //  - INTERFACE_WARNING: packets may bypass the XDP program.
 struct interface_verdict interface_predict_xdp(const struct interface_facts *facts);

@@ -18,9 +18,11 @@
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/handoff.h"
+#include "lib/host/nic_interrupts.h"
 #include "lib/sandbox/sandbox.h"
 
 #include <rte_ethdev.h>
+#include <rte_lcore.h>
 
 #include <assert.h>
 #include <errno.h>
@@ -255,24 +257,61 @@ void ports_follow(struct dataplane *dataplane, struct port *port, unsigned looks
 		dataplane_say(LOG_WARNING, "port %s: %s", port->name, notice);
 }
 
+// ---- the NICs of af_xdp ports ----
+
+static void keep_table(struct port *port)
+{
+	const uint8_t *way = port->ways.way;
+	const int result = nic_queues_keep(port->kernel_interface, port->queues,
+		way[0] == API_STEERING_RSS || way[1] == API_STEERING_RSS);
+	if (result > 0)
+		dataplane_say(LOG_NOTICE,
+			"port %s: the NIC's RSS table was changed, and led to queues that the "
+			"relay "
+			"does not serve; it is corrected. To use more queues, set queues=",
+			port->name);
+	if (result < 0 && !port->warning[0]) {
+		snprintf(port->warning, sizeof(port->warning),
+			"the NIC's RSS table leads to queues that the relay does not serve, so "
+			"packets take the slow path; restart relay-dataplane");
+		dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
+	}
+}
+
+static void keep_interrupts(const struct dataplane *dataplane, const struct port *port)
+{
+	unsigned cpus[PORT_QUEUES_MAX];
+	cpu_set_t busy = rte_lcore_cpuset(rte_get_main_lcore());
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		CPU_SET(dataplane->workers[w]->core, &busy);
+	for (uint16_t q = 0; q < port->queues; q++)
+		cpus[q] = nic_interrupts_cpu(dataplane->workers[port->queue_owner[q]]->core, &busy);
+	const int result = nic_queues_keep_interrupts(port->kernel_interface, cpus, port->queues);
+	if (result > 0)
+		dataplane_say(LOG_NOTICE,
+			"port %s: the NIC's interrupts were moved, and are back on the workers' "
+			"cores. If irqbalance runs, stop it, or ban these interrupts in it",
+			port->name);
+	if (result < 0)
+		dataplane_say(LOG_NOTICE,
+			"port %s: cannot move the NIC's interrupts to the workers' cores: %s. For "
+			"full speed, set /proc/irq/*/smp_affinity on the host",
+			port->name, strerror(-result));
+}
+
 void ports_keep_tables(struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		const int result = port->card && !port->away
-					   ? nic_queues_keep(port->kernel_interface, port->queues)
-					   : 0;
-		if (result > 0)
+		if (!port->card || port->away)
+			continue;
+		keep_table(port);
+		keep_interrupts(dataplane, port);
+		const uint32_t mtu = nic_queues_keep_mtu(port->kernel_interface);
+		if (mtu)
 			dataplane_say(LOG_NOTICE,
-				"port %s: the NIC's RSS table was changed, and led to queues that "
-				"the relay does not serve; it is corrected. To use more queues, "
-				"set queues=",
-				port->name);
-		if (result < 0 && !port->warning[0]) {
-			snprintf(port->warning, sizeof(port->warning),
-				"the NIC's RSS table leads to queues that the relay does not "
-				"serve, so packets take the slow path; restart relay-dataplane");
-			dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
-		}
+				"port %s: XDP cannot run with the MTU %u, so the interface has a "
+				"lower one until the relay stops",
+				port->name, mtu);
 	}
 }

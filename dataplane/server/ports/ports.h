@@ -18,7 +18,7 @@ void ports_init(struct dataplane *dataplane);
 void ports_equip(const struct dataplane *dataplane);
 // Applies what the operator has changed on a port's interface. `looks`: bits of enum port_look.
 void ports_follow(struct dataplane *dataplane, struct port *port, unsigned looks);
-// Corrects each af_xdp NIC whose RSS table leads to a queue without a socket.
+// Keeps the RSS table, the interrupts and the MTU of each af_xdp NIC as its port needs them.
 void ports_keep_tables(struct dataplane *dataplane);
 // Returns the ports as steering/ sees them.
 struct steering_relay ports_steering(struct dataplane *dataplane);

@@ -234,28 +234,48 @@ static void expect_doubt(const struct interface_facts *facts, enum interface_jud
 		assert_non_null(strstr(doubt.text, "port = af_packet:eth0"));
 }
 
-// The conditions are those of ena_xdp_allowed, gve_verify_xdp_configuration, netvsc_xdp_set and
-// virtnet_xdp_set in Linux.
-static void drivers_of_clouds(void **state)
+// The conditions are those of ena_xdp_allowed, gve_verify_xdp_configuration, ice_xdp_setup_prog,
+// netvsc_xdp_set and virtnet_xdp_set in Linux.
+static void the_dataplane_meets_the_conditions_of_ena_and_gve(void **)
 {
-	(void)state;
 	struct interface_facts ena = {
-		CARD, .driver = "ena", .combined_queues = 3, .combined_queues_max = 5};
-	expect_doubt(&ena, INTERFACE_REFUSED, "ethtool -L eth0 combined 2");
-	ena.combined_queues = 2;
+		CARD, .driver = "ena", .combined_queues = 5, .combined_queues_max = 5};
+	ena.mtu = 9001;
+	expect(&ena, INTERFACE_AF_XDP, 5, INTERFACE_FINE, "", "");
 	expect_doubt(&ena, INTERFACE_FINE, "");
+	assert_int_equal(interface_xdp_mtu(&ena), 1500);
+	ena.needs_jumbo = true;
+	expect(&ena, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "containers or tunnels", "");
+	ena.mtu = 3000;
+	ena.needs_jumbo = false;
+	assert_int_equal(interface_xdp_mtu(&ena), 3000);
 	ena.combined_queues = ena.combined_queues_max = 1;
 	expect_doubt(&ena, INTERFACE_REFUSED, "");
 
-	struct interface_facts gve = {CARD, .driver = "gve", .rx_queues = 4, .tx_queues = 4,
-		.tx_queues_max = 4, .rx_gro_hw = true};
-	expect_doubt(&gve, INTERFACE_REFUSED, "ethtool -L eth0 rx 2 tx 2");
-	gve.rx_queues = gve.tx_queues = 2;
-	expect_doubt(&gve, INTERFACE_REFUSED, "ethtool -K eth0 rx-gro-hw off");
-	gve.rx_gro_hw = false;
+	struct interface_facts gve = {CARD, .driver = "gve", .rx_queues = 4, .tx_queues = 2,
+		.rx_queues_max = 4, .tx_queues_max = 4, .rx_gro_hw = true};
+	gve.mtu = 2032;
+	assert_int_equal(interface_xdp_mtu(&gve), 2032);
+	gve.mtu = 2033;
+	assert_int_equal(interface_xdp_mtu(&gve), 1500);
+	expect(&gve, INTERFACE_AF_XDP, 0, INTERFACE_FINE, "", "");
 	expect_doubt(&gve, INTERFACE_FINE, "");
-	gve.mtu = 3000;
-	expect_doubt(&gve, INTERFACE_REFUSED, "ip link set eth0 mtu 1500");
+	strcpy(gve.master, "bond0");
+	strcpy(gve.master_kind, "bond");
+	expect(&gve, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "2032", "ip link set bond0 mtu 1500");
+}
+
+static void other_drivers_are_refused(void **)
+{
+	struct interface_facts ice = {CARD, .driver = "ice", .combined_queues = 1,
+		.combined_queues_max = 8, .rss_entries = 2048};
+	ice.mtu = 3046;
+	expect(&ice, INTERFACE_AF_XDP, 0, INTERFACE_FINE, "", "");
+	expect_doubt(&ice, INTERFACE_FINE, "");
+	ice.mtu = 3047;
+	expect(&ice, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "3046", "ip link set eth0 mtu 1500");
+	ice.rss_entries = 0;
+	expect_doubt(&ice, INTERFACE_REFUSED, "");
 
 	struct interface_facts netvsc = {CARD, .driver = "hv_netvsc", .rx_lro = true};
 	expect_doubt(&netvsc, INTERFACE_REFUSED, "");
@@ -276,7 +296,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ordinary_interfaces_are_fine),
 		cmocka_unit_test(a_command_quotes_the_name),
-		cmocka_unit_test(drivers_of_clouds),
+		cmocka_unit_test(the_dataplane_meets_the_conditions_of_ena_and_gve),
+		cmocka_unit_test(other_drivers_are_refused),
 		cmocka_unit_test(an_interface_without_ethernet_frames_is_refused),
 		cmocka_unit_test(a_bond_is_served_by_af_packet_only),
 		cmocka_unit_test(

@@ -32,6 +32,20 @@ static const struct kernel_nic broadcom = {"bnxt_en", 74, 128, 40, .fixed_key = 
 static const struct kernel_nic x550 = {"ixgbe", 63, 512, 40, .no_function = true,
 	.now = {{NIC_ADDRESSES, NIC_ADDRESSES}, 32, .function = NIC_TOEPLITZ}};
 static const struct kernel_nic virtio = {"virtio_net", 8, .now = {.channels = 8}};
+// As AWS and Google hand them out, with 8 vCPUs and after DHCP.
+static const struct kernel_nic ena = {"ena", 8, 128, 40, .ring_max = 16384,
+	.now = {.channels = 8,
+		.mtu = 9001,
+		.rx_ring = 1024,
+		.tx_ring = 1024,
+		.function = NIC_TOEPLITZ}};
+static const struct kernel_nic gve = {"gve", 4, .ring_max = 2048, .split_channels = true,
+	.now = {.channels = 4,
+		.tx_channels = 4,
+		.mtu = 8896,
+		.rx_ring = 1024,
+		.tx_ring = 512,
+		.features = NIC_GRO_HW}};
 
 static char folder[] = "/tmp/nic-queues.XXXXXX", file[64], warning[INTERFACE_TEXT_SIZE];
 static struct nic_settings own;
@@ -61,10 +75,11 @@ static unsigned open_port(unsigned workers, const struct port_steering *lender)
 		.relay_first = 49152,
 		.relay_last = 65535};
 	uint16_t owners[128];
-	struct interface_facts facts = {.name = "eth0", .index = nic.index};
+	struct interface_facts facts = {.name = "eth0", .index = nic.index, .mtu = nic.now.mtu};
 	ethtool_read(&facts);
 	warning[0] = '\0';
 	const uint16_t queues = (uint16_t)nic_queues_arrange(&facts, workers, warning);
+	assert_true(nic_takes_xdp());
 	nic_queues_restore_unused();
 	for (uint16_t q = 0; q < queues; q++)
 		owners[q] = (uint16_t)(q % workers);
@@ -84,7 +99,7 @@ static unsigned open_port(unsigned workers, const struct port_steering *lender)
 		steering_plan(&relay);
 	steering_apply(&relay);
 	relay_ports_free(relay_ports);
-	assert_int_equal(nic_queues_keep("eth0", queues), 0);
+	assert_int_equal(nic_queues_keep("eth0", queues, ways.way[0] == API_STEERING_RSS), 0);
 	return queues;
 }
 
@@ -329,8 +344,128 @@ static void a_table_that_a_script_has_changed_is_corrected(void **state)
 	plug(&e810);
 	start(16);
 	nic_default_table();
-	assert_int_equal(nic_queues_keep("eth0", 16), 1);
+	assert_int_equal(nic_queues_keep("eth0", 16, true), 1);
 	expect_steered(16);
+	stop();
+}
+
+static void a_clouds_nic_gets_what_xdp_needs(void **)
+{
+	static const struct {
+		const struct kernel_nic *model;
+		unsigned workers, queues;
+	} rows[] = {{&ena, 8, 4}, {&ena, 3, 3}, {&ena, 1, 1}, {&gve, 4, 2}};
+	for (unsigned i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		plug(rows[i].model);
+		assert_false(nic_takes_xdp());
+		assert_int_equal(start(rows[i].workers), rows[i].queues);
+		assert_string_equal(warning, "");
+		assert_int_equal(nic.now.mtu, 1500);
+		nic_queues_begin(folder); // a crash
+		start(rows[i].workers);
+		stop();
+	}
+	plug(&gve);
+	nic.now.channels = own.channels = 2; // fewer than its transmit queues
+	assert_int_equal(start(2), 2);
+	stop();
+}
+
+// The audit would find that ena does not steer by the plan, and warn.
+static void ena_gets_no_plan(void **)
+{
+	plug(&ena);
+	start(4);
+	assert_int_equal(ways.way[0], API_STEERING_HANDOFF);
+	assert_memory_equal(nic.now.key, own.key, sizeof(own.key));
+	stop();
+}
+
+static void the_mtu_stays_low_and_the_last_one_comes_back(void **)
+{
+	plug(&gve);
+	nic.now.mtu = 1460; // before DHCP
+	start(2);
+	assert_false(nic_queues_keep_mtu("eth0"));
+	nic.now.mtu = 8896;
+	assert_int_equal(nic_queues_keep_mtu("eth0"), 8896);
+	assert_int_equal(nic.now.mtu, 1500);
+	stop();
+	start(2);
+	assert_int_equal(nic_queues_keep_mtu("eth0"), 8896);
+	nic.now.mtu = own.mtu = 1400; // the operator's
+	assert_false(nic_queues_keep_mtu("eth0"));
+	stop();
+	plug(&e810);
+	start(2);
+	nic.now.mtu = own.mtu = 9000;
+	assert_false(nic_queues_keep_mtu("eth0"));
+	stop();
+}
+
+static void small_rings_are_raised(void **)
+{
+	static const struct {
+		uint32_t most, rx, tx, raised_rx, raised_tx;
+	} rows[] = {{8160, 2048, 256, 2048, 1024}, {4096, 512, 512, 1024, 1024},
+		{512, 256, 512, 512, 512}, {256, 256, 256, 256, 256}};
+	for (unsigned i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		plug(&e810);
+		nic.ring_max = rows[i].most;
+		nic.now.rx_ring = own.rx_ring = rows[i].rx;
+		nic.now.tx_ring = own.tx_ring = rows[i].tx;
+		start(4);
+		assert_int_equal(nic.now.rx_ring, rows[i].raised_rx);
+		assert_int_equal(nic.now.tx_ring, rows[i].raised_tx);
+		nic.busy_rings = 1;
+		stop();
+	}
+}
+
+static void a_restart_under_calls_writes_nothing(void **)
+{
+	const struct kernel_nic *const models[] = {
+		&e810, &x550, &connectx, &virtio, &ena, &gve, &broadcom};
+	for (unsigned i = 0; i < sizeof(models) / sizeof(*models); i++) {
+		plug(models[i]);
+		start(2);
+		const uint8_t way = ways.way[0];
+		nic.writes = 0;
+		assert_true(nic_queues_may_stay());
+		nic_queues_begin(folder);
+		start(2);
+		assert_int_equal(nic.writes, nic.fixed_key ? 1 : 0); // it refuses the key again
+		assert_int_equal(ways.way[0], way);
+		stop();
+	}
+}
+
+static void a_restart_keeps_the_steering_right(void **)
+{
+	plug(&connectx);
+	nic.has_transform = true;
+	nic.now.transform = own.transform = 2;
+	start(4);
+	nic_queues_begin(folder);
+	start(4);
+	expect_steered(4);
+	stop();
+	// The next configuration has as many queues, but no plan.
+	plug(&e810);
+	start(4);
+	nic_queues_begin(folder);
+	open_port(4, &(struct port_steering){});
+	assert_memory_equal(nic.now.key, own.key, sizeof(own.key));
+	stop();
+}
+
+static void settings_that_no_file_holds_may_not_stay(void **)
+{
+	plug(&e810);
+	nic_queues_begin("/nonexistent");
+	assert_true(nic_queues_may_stay());
+	start(4);
+	assert_false(nic_queues_may_stay());
 	stop();
 }
 
@@ -384,6 +519,13 @@ int main(void)
 		cmocka_unit_test(a_port_opens_again_after_a_failed_audit),
 		cmocka_unit_test(the_nic_removes_vlan_tags_again),
 		cmocka_unit_test(a_table_that_a_script_has_changed_is_corrected),
+		cmocka_unit_test(a_clouds_nic_gets_what_xdp_needs),
+		cmocka_unit_test(ena_gets_no_plan),
+		cmocka_unit_test(the_mtu_stays_low_and_the_last_one_comes_back),
+		cmocka_unit_test(small_rings_are_raised),
+		cmocka_unit_test(a_restart_under_calls_writes_nothing),
+		cmocka_unit_test(a_restart_keeps_the_steering_right),
+		cmocka_unit_test(settings_that_no_file_holds_may_not_stay),
 		cmocka_unit_test(a_damaged_file_changes_no_nic),
 	};
 	dpdk_env_start();
