@@ -35,6 +35,8 @@ static int sit_on(
 {
 	const int result = on_interface_check(port, INTERFACE_AF_XDP, facts, error);
 	port->card = result == 0 && interface_is_nic(facts);
+	if (port->card)
+		port->mtu = (uint16_t)interface_xdp_mtu(facts);
 	return result;
 }
 
@@ -279,6 +281,15 @@ static bool follow(struct port *port, unsigned looks, char notice[static PORT_ER
 	return false;
 }
 
+// The port does not follow an MTU that nic_queues_keep_mtu is about to lower.
+static int check_mtu(const struct port *port, uint16_t mtu, char error[static PORT_ERROR_SIZE])
+{
+	struct interface_facts facts;
+	if (interface_facts(port->kernel_interface, &facts) == 0 && interface_xdp_mtu(&facts) < mtu)
+		return -EAGAIN;
+	return on_interface_check_mtu(port, mtu, error);
+}
+
 const struct port_kind port_af_xdp = {
 	.name = "af_xdp",
 	.has_kernel = true,
@@ -294,5 +305,5 @@ const struct port_kind port_af_xdp = {
 	.release = release,
 	.fault = find_fault,
 	.follow = follow,
-	.check_mtu = on_interface_check_mtu,
+	.check_mtu = check_mtu,
 };

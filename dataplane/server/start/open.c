@@ -216,8 +216,9 @@ int dataplane_open(
 void dataplane_close(struct dataplane *dataplane)
 {
 	xdp_cache_close(dataplane);
-	close_ports(dataplane, dataplane->restart.calls_wait);
-	if (!dataplane->restart.calls_wait)
+	const bool successor = dataplane->restart.calls_wait && nic_queues_may_stay();
+	close_ports(dataplane, successor);
+	if (!successor)
 		nic_queues_restore_all();
 	site_settings_close(dataplane);
 	native_tables_close(dataplane);
