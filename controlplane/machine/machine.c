@@ -142,6 +142,18 @@ static void read_driver(struct machine_interface *interface)
 	interface->numa_node = machine_read_pci_node(interface->bus);
 }
 
+// The pods of a Kubernetes node get their NIC's MTU, and may come later.
+static void note_jumbo_frames(struct machine *machine)
+{
+	bool needed = getenv("KUBERNETES_SERVICE_HOST") != nullptr;
+	for (size_t i = 0; i < machine->interface_count; i++) {
+		const struct interface_facts *facts = &machine->interfaces[i].facts;
+		needed |= facts->up && !interface_is_nic(facts) && facts->mtu > 1500;
+	}
+	for (size_t i = 0; i < machine->interface_count; i++)
+		machine->interfaces[i].facts.needs_jumbo = needed;
+}
+
 // ---- the host ----
 
 static uint64_t read_available_mib(void)
@@ -221,6 +233,7 @@ int machine_read(struct machine *out, bool with_sockets)
 				network_egress_interface(&out->addresses[i].address);
 	for (size_t i = 0; i < out->interface_count; i++)
 		read_driver(&out->interfaces[i]);
+	note_jumbo_frames(out);
 	if (with_sockets)
 		sockets_read(false, &out->sockets, &out->socket_count);
 	topology_read_line("/proc/sys/net/ipv4/ip_local_port_range", out->local_ports,

@@ -18,6 +18,7 @@ enum {
 };
 
 #define SPARE_NIC       " has no address, so the relay could take over the whole NIC, which is faster."
+#define MTU_MARK        "While the relay runs, it lowers the MTU of "
 #define INTERRUPTS_MARK "this keeps its interrupts there too"
 #define NO_MEMBERS      "Ports on the members of the bond would be faster, but "
 
@@ -90,7 +91,11 @@ static void write_xdp_port(const struct chosen_port *port, FILE *out)
 		"%s The kernel keeps the interface; only the relay's UDP packets bypass the "
 		"kernel.",
 		name);
-	fprintf(out, "port = af_xdp:%s\n", port->interface->facts.name);
+	const struct interface_facts *facts = &port->interface->facts;
+	if (interface_xdp_mtu(facts) != facts->mtu)
+		because(out, MTU_MARK "%s from %u to %u.", facts->name, facts->mtu,
+			interface_xdp_mtu(facts));
+	fprintf(out, "port = af_xdp:%s\n", facts->name);
 }
 
 static void write_packet_port(
@@ -182,7 +187,8 @@ static void write_workers(const struct machine *machine, const struct choice *ch
 		because(out, "The relay cannot connect to other relays: %s.", CPU_LACKS_CLMUL);
 }
 
-// The kernel receives TCP on the CPU of the NIC's interrupt, unless a TAP carries it.
+// The kernel receives TCP on the CPU of the NIC's interrupt, unless a TAP carries it. The
+// dataplane itself moves the interrupts of an af_xdp port.
 static void write_interrupts(const struct choice *choice, FILE *out)
 {
 	const struct placement *placement = &choice->placement;
@@ -191,7 +197,8 @@ static void write_interrupts(const struct choice *choice, FILE *out)
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct machine_interface *nic = choice->ports[i].interface;
 		if (nic->numa_node == (int)placement->node &&
-			(!choice->ports[i].whole || nic->bifurcated))
+			(choice->ports[i].whole ? nic->bifurcated
+						: choice->ports[i].use != INTERFACE_AF_XDP))
 			because(out,
 				"The workers run on the NUMA node of %s. Without "
 				"irqbalance, " INTERRUPTS_MARK
@@ -293,7 +300,8 @@ bool proposal_is_reason(const char *comment, size_t length)
 		"Only programs on this machine reach this address.",
 		" is private: only clients of this network", "# A public address of ",
 		"because their load would be uneven.", PROPOSAL_NO_HUGEPAGES,
-		"get the CPUs that the dataplane leaves.", INTERRUPTS_MARK, PLACEMENT_TEXT_MARKS};
+		"get the CPUs that the dataplane leaves.", MTU_MARK, INTERRUPTS_MARK,
+		PLACEMENT_TEXT_MARKS};
 	for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++)
 		if (memmem(comment, length, marks[i], strlen(marks[i])))
 			return true;

@@ -311,6 +311,9 @@ static void the_front_gets_the_other_cores(void **state)
 	machine_be((struct server){TWO_SOCKETS});
 	assert_places(16, "17-31,48");
 	assert_int_equal(config->front.threads, 32);
+	assert_null(strstr(text, "msi_irqs")); // the dataplane moves those of af_xdp
+	machine.interfaces[0].facts.mtu = 9000;
+	propose();
 	assert_says(
 		"\"cd /sys/class/net/eth0/device; for i in $(ls msi_irqs); do cat local_cpulist >");
 	const char *advice = strstr(text, "# The workers run on the NUMA node of eth0.");
