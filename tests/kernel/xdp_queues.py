@@ -56,9 +56,17 @@ def table():
     return [int(queue) for row in ROW.findall(shell("ethtool -x eth0 2>&1 || true")) for queue in row.split()]
 
 
+def affinities():
+    """Returns the queue and the CPUs of each of the NIC's interrupts."""
+    found = re.findall(r"^ *(\d+):.*(?:eth0-(?:TxRx|rx|tx)-|put\.)(\d)$", pathlib.Path("/proc/interrupts").read_text(), re.M)
+    own = shell("ls /sys/bus/pci/devices/$(ethtool -i eth0 | sed -n 's/^bus-info: //p')/msi_irqs").split()
+    return sorted((int(queue), pathlib.Path(f"/proc/irq/{number}/smp_affinity_list").read_text().strip())
+                  for number, queue in found if number in own)
+
+
 def settings():
     """Of the table, only the queues' shares count: the kernel's default has another order than igb's."""
-    text = shell("ethtool -l eth0; ethtool -x eth0 2>&1 || true; ethtool -n eth0 rx-flow-hash udp4 2>&1 || true")
+    text = shell("ethtool -l eth0; ethtool -g eth0; ethtool -x eth0 2>&1 || true; ethtool -n eth0 rx-flow-hash udp4 2>&1 || true")
     return ROW.sub("", text), collections.Counter(table())
 
 
@@ -106,12 +114,18 @@ OWN = settings()
 
 @lab.check("the NIC receives on one queue for each worker, and gets its settings back")
 def _():
+    own_affinities = affinities()
     start(2)
     assert settings() != OWN
+    lab.expect("the interrupts of the two queues", sorted({pair for pair in affinities() if pair[0] < 2}),
+               list(enumerate(map(str, counts("core")))))
+    most, _, size, _ = map(int, re.findall(r"^[RT]X:\s+(\d+)", shell("ethtool -g eth0"), re.M))
+    lab.expect("the receive ring", size, min(most, 1024))
     assert min(pages_on_nodes()) > QUEUE_BUFFERS, f"each worker's buffers should lie on its node: {pages_on_nodes()}"
     expect_served(2)
     stop()
     lab.expect("settings", settings(), OWN)
+    lab.expect("affinities", affinities(), own_affinities)
     set_channels(1)
     set_channels(4)
 
