@@ -240,7 +240,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 		return result;
 	const struct steering_relay relay = ports_steering(dataplane);
 	steering_apply(&relay);
-	ports_keep_tables(dataplane);
+	ports_keep_nics(dataplane);
 	return 0;
 }
 
@@ -267,8 +267,7 @@ static void keep_table(struct port *port)
 	if (result > 0)
 		dataplane_say(LOG_NOTICE,
 			"port %s: the NIC's RSS table was changed, and led to queues that the "
-			"relay "
-			"does not serve; it is corrected. To use more queues, set queues=",
+			"relay does not serve; it is corrected. To use more queues, set queues=",
 			port->name);
 	if (result < 0 && !port->warning[0]) {
 		snprintf(port->warning, sizeof(port->warning),
@@ -299,7 +298,7 @@ static void keep_interrupts(const struct dataplane *dataplane, const struct port
 			port->name, strerror(-result));
 }
 
-void ports_keep_tables(struct dataplane *dataplane)
+void ports_keep_nics(struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];

@@ -19,7 +19,7 @@ void ports_equip(const struct dataplane *dataplane);
 // Applies what the operator has changed on a port's interface. `looks`: bits of enum port_look.
 void ports_follow(struct dataplane *dataplane, struct port *port, unsigned looks);
 // Keeps the RSS table, the interrupts and the MTU of each af_xdp NIC as its port needs them.
-void ports_keep_tables(struct dataplane *dataplane);
+void ports_keep_nics(struct dataplane *dataplane);
 // Returns the ports as steering/ sees them.
 struct steering_relay ports_steering(struct dataplane *dataplane);
 // Works like fallback_judge (port/kinds/fallback.h).

@@ -135,7 +135,7 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		watch_port(dataplane, &dataplane->ports[p], looks, now_ms);
 	if (!dataplane->recovery.lives.busy && looks & PORT_LOOK_SETTINGS)
-		ports_keep_tables(dataplane);
+		ports_keep_nics(dataplane);
 	if (looks & PORT_LOOK_RINGS)
 		eal_write_log(now_ms);
 	return recovery_tick(dataplane, now_ms);

@@ -19,8 +19,8 @@ struct restart {
 	uint64_t control;          // serial of the control connection at the last check
 	uint64_t look_ms;          // when to check the keeper next
 	struct keeper_message deposit;
-	bool calls_wait; // restart_finish has left the calls to the next dataplane, without a
-			 // failure
+	// restart_finish has left the calls to the next dataplane, without a failure.
+	bool calls_wait;
 };
 
 enum restart_end { RESTART_PLANNED, RESTART_FAILED, RESTART_NEVER };
