@@ -55,7 +55,7 @@ test-long: ## proofs at full size, in containers and in emulated machines: hours
 .PHONY: test-kernel
 test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: an hour
 	@scripts/install kernel
-	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so build/tests/test_xdp_queue
+	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so build/tests/test_xdp_queue build/tests/nic.so build/tests/bond.so
 	@tests/kernel/run; first=$$?; \
 		for test in tests/system/load/test_relayload_xdp.py build/tests/test_xdp_queue; do tests/kernel/run $$test || first=$$?; done; \
 		tests/kernel/matrix && exit $$first
@@ -70,7 +70,7 @@ programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
 test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so shared-lines.so stepped-clock.so nic.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
-test_programs += $(OUT)/tests/driver.so
+test_programs += $(OUT)/tests/driver.so $(OUT)/tests/bond.so
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -272,9 +272,10 @@ $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
 $(OUT)/tests/distinct-draws.so: tests/interop/distinct_draws.c
 $(OUT)/tests/shared-lines.so: tests/interop/shared_lines.c
 $(OUT)/tests/stepped-clock.so: tests/interop/stepped_clock.c
+$(OUT)/tests/bond.so: tests/nic/kernel/bond.c
 # Their signal handlers must not call the dynamic linker.
 $(OUT)/tests/shared-lines.so $(OUT)/tests/stepped-clock.so: private CFLAGS += -Wl,-z,now
-$(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so $(OUT)/tests/shared-lines.so $(OUT)/tests/stepped-clock.so:
+$(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so $(OUT)/tests/shared-lines.so $(OUT)/tests/stepped-clock.so $(OUT)/tests/bond.so:
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
 
