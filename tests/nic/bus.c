@@ -16,12 +16,13 @@
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
-enum { NICS = 2, ARGUMENTS_MAX = 128, PAUSE_US = 20000 };
+enum { NICS = 2, ARGUMENTS_MAX = 128, PAUSE_US = 20000, RDMA_NAME_SIZE = 32 };
 
 static const char *const null_devices[NICS] = {"net_null0", "net_null1"};
 static const struct nic_profile *profile;
 static struct cable cables[NICS];
-static _Atomic int nic_of[RTE_MAX_ETHPORTS]; // -1: another device
+static char names[NICS][RTE_ETH_NAME_MAX_LEN]; // of the ports
+static _Atomic int nic_of[RTE_MAX_ETHPORTS];   // -1: another device
 static struct {
 	rte_eth_dev_cb_fn function;
 	uint16_t port_id;
@@ -32,16 +33,12 @@ struct cable *bus_cable(uint16_t port_id)
 	return nic_of[port_id] < 0 ? NULL : &cables[nic_of[port_id]];
 }
 
-void bus_interface(const struct cable *cable, char name[static IF_NAMESIZE])
-{
-	snprintf(name, IF_NAMESIZE, "eth%d", cable != cables);
-}
-
 int glob(const char *pattern, int flags, int (*errfunc)(const char *, int), glob_t *pglob)
 {
 	char moved[PATH_MAX];
-	snprintf(moved, sizeof(moved), "%s%s",
-		strncmp(pattern, "/sys/bus/pci/", 13) == 0 ? getenv("RUNTIME_DIRECTORY") : "",
+	const bool is_modelled = strncmp(pattern, "/sys/bus/pci/", 13) == 0 ||
+				 strcmp(pattern, "/sys/module/mlx5_ib") == 0;
+	snprintf(moved, sizeof(moved), "%s%s", is_modelled ? getenv("RUNTIME_DIRECTORY") : "",
 		pattern);
 	return REAL(glob)(moved, flags, errfunc, pglob);
 }
@@ -62,6 +59,35 @@ static bool is(int nic, const char *state)
 	char path[PATH_MAX];
 	snprintf(path, sizeof(path), "%s/nic%d.%s", getenv("RUNTIME_DIRECTORY"), nic, state);
 	return REAL(access)(path, F_OK) == 0;
+}
+
+// Writes the name of a NIC's RDMA device. Returns false if it has none.
+static bool find_rdma(int nic, char name[static RDMA_NAME_SIZE])
+{
+	char pattern[64];
+	glob_t paths = {0};
+	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/devices/0000:ee:00.%d/infiniband/*", nic);
+	const bool found = glob(pattern, 0, NULL, &paths) == 0;
+	snprintf(name, RDMA_NAME_SIZE, "%s", found ? strrchr(paths.gl_pathv[0], '/') + 1 : "");
+	globfree(&paths);
+	return found;
+}
+
+// Follows mlx5_os_pci_probe_pf. Returns false if it finds no RDMA device.
+static bool probe_rdma(int nic)
+{
+	char first[RDMA_NAME_SIZE], second[RDMA_NAME_SIZE];
+	const bool merged = find_rdma(0, first) && !find_rdma(1, second);
+	if (is(nic, "no_rdma"))
+		return false;
+	cables[0].second = merged ? &cables[1] : NULL;
+	cables[1].owner = merged ? &cables[0] : NULL;
+	// mlx5_device_bond_pci_match recognises a bond by this word, and mlx5_dev_spawn then
+	// appends the name.
+	const bool is_bond = merged && strstr(first, "bond");
+	snprintf(names[nic], sizeof(names[nic]), "0000:ee:00.%d%s%s", nic, is_bond ? "_" : "",
+		is_bond ? first : "");
+	return true;
 }
 
 int access(const char *name, int type)
@@ -98,6 +124,7 @@ static bool plug_cables(const char *list, char *kernels)
 	for (int nic = 0; nic < NICS && *list; nic++) {
 		char *end;
 		const int kernel = kernels && *kernels ? (int)strtol(kernels, &kernels, 10) : -1;
+		snprintf(cables[nic].interface, IF_NAMESIZE, "eth%d", nic);
 		if (cable_plug(&cables[nic], (int)strtol(list, &end, 10), kernel) != 0)
 			return false;
 		list = end;
@@ -137,6 +164,8 @@ int rte_eal_hotplug_add(const char *busname, const char *devname, const char *dr
 		usleep(PAUSE_US);
 	if (is(nic, "away"))
 		return -EIO;
+	if (!probe_rdma(nic))
+		return -ENOENT;
 	if (profile->bifurcated && !strstr(drvargs, "txq_inline_max=0")) // txq_set_params
 		fputs("model: the driver keeps sent packets in its ring\n", stderr);
 	nic_probe(&cables[nic].nic, profile);
@@ -167,10 +196,21 @@ int rte_eal_hotplug_remove(const char *busname, const char *devname)
 int rte_eth_dev_get_port_by_name(const char *name, uint16_t *port_id)
 {
 	const int nic = strncmp(name, "0000:", 5) == 0 ? find(name) : -1;
+	if (nic >= 0 && strcmp(name, names[nic]) != 0)
+		return -ENODEV;
 	const int result =
 		REAL(rte_eth_dev_get_port_by_name)(nic < 0 ? name : null_devices[nic], port_id);
 	if (result == 0)
 		nic_of[*port_id] = nic;
+	return result;
+}
+
+int rte_eth_dev_get_name_by_port(uint16_t port_id, char *name)
+{
+	const int result = REAL(rte_eth_dev_get_name_by_port)(port_id, name);
+	for (int nic = 0; result == 0 && nic < NICS; nic++)
+		if (strcmp(name, null_devices[nic]) == 0)
+			memcpy(name, names[nic], sizeof(names[nic]));
 	return result;
 }
 

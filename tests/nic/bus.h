@@ -2,12 +2,14 @@
 // The PCI bus of the modelled NICs, which have the addresses 0000:ee:00.0 and 0000:ee:00.1. DPDK's
 // null device lies below each. NIC_PROFILE names their profile, and NIC_CABLES has the number of an
 // inherited TAP descriptor for each. NIC_KERNELS has those of bifurcated NICs' interfaces, which
-// are called ethN. The folder sys in RUNTIME_DIRECTORY stands in for /sys.
+// are called ethN. The folder sys in RUNTIME_DIRECTORY stands in for /sys. If only the first NIC
+// has an RDMA device there, the two are ports of one ConnectX that Linux has merged for a bond.
 //
 // The test plays the host of two virtual functions. SIGUSR1 resets the first, and SIGUSR2 the
 // second. These files in RUNTIME_DIRECTORY change a NIC N while they exist:
 //
 //    nicN.away      /sys lacks the device, and the probe fails, as iavf_init_vf does
+//    nicN.no_rdma   the probe finds no RDMA device, as for function 1 of a merged ConnectX
 //    nicN.blocks    the probe waits, as iavf_check_vf_reset_done does
 //    nicN.renamed   the probe finds another MAC address
 //    nicN.refuses   the NIC takes no further flow rule
@@ -26,7 +28,6 @@
 #include "tests/nic/cable.h"
 
 #include <dlfcn.h>
-#include <net/if.h>
 
 #define REAL(function) ((__typeof__(&(function)))dlsym(RTLD_NEXT, #function))
 
@@ -36,5 +37,3 @@ struct cable *bus_cable(uint16_t port_id);
 bool bus_is(const struct cable *cable, const char *state);
 // Raises the driver's event for a reset.
 void bus_report_reset(const struct cable *cable);
-// Writes the name of a bifurcated NIC's interface.
-void bus_interface(const struct cable *cable, char name[static IF_NAMESIZE]);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 // Only unfragmented UDP and TCP without IP options are hashed. All other frames go to queue 0.
@@ -81,11 +82,16 @@ static void *read_frames(void *argument)
 		if (length < 0)
 			return NULL;
 		frame.length = (uint16_t)length;
-		pthread_mutex_lock(&cable->lock);
-		const int queue = choose_queue(cable, &frame);
+		// mlx5_eth_lag_init: the rules of function 0 see the frames of both ports. The
+		// others return to the interface of their own port.
+		struct cable *owner = cable->owner;
+		if (!owner)
+			owner = cable;
+		pthread_mutex_lock(&owner->lock);
+		const int queue = choose_queue(owner, &frame);
 		if (queue >= 0)
-			deliver(&cable->queues[queue], &frame);
-		pthread_mutex_unlock(&cable->lock);
+			deliver(&owner->queues[queue], &frame);
+		pthread_mutex_unlock(&owner->lock);
 		if (queue >= 0) // tests search the process for old packets
 			explicit_bzero(frame.bytes, frame.length);
 		if (queue < 0 && cable->kernel >= 0 &&
@@ -147,6 +153,27 @@ uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 	return count;
 }
 
+bool cable_has_link(const struct cable *cable)
+{
+	struct ifreq request = {0};
+	const int fd = socket(AF_INET, SOCK_DGRAM, 0);
+	memcpy(request.ifr_name, cable->interface, IF_NAMESIZE);
+	const bool runs = ioctl(fd, SIOCGIFFLAGS, &request) == 0 && request.ifr_flags & IFF_RUNNING;
+	close(fd);
+	return runs;
+}
+
+// The queues of a merged device take turns at its ports (mlx5_get_txq_tis_num). Linux leads those
+// of a port without a link to the other one (mlx5_infer_tx_affinity_mapping).
+static int tap_of(const struct cable_queue *queue)
+{
+	const struct cable *both[] = {queue->cable, queue->cable->second};
+	if (!both[1])
+		return both[0]->tap;
+	const bool odd = (queue - queue->cable->queues) % 2;
+	return both[cable_has_link(both[odd]) || !cable_has_link(both[!odd]) ? odd : !odd]->tap;
+}
+
 uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
 {
 	struct cable_queue *queue = handle;
@@ -161,8 +188,8 @@ uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
 		// After a reset, the ring still has room for the few frames of a test.
 		const bool leaves = cable->started && !queue->hangs &&
 				    nic_carries(&cable->nic, buffer->data_len);
-		if (leaves &&
-			write(cable->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
+		if (leaves && write(tap_of(queue), rte_pktmbuf_mtod(buffer, void *),
+				      buffer->data_len) < 0)
 			break;
 		queue->sent += leaves;
 		rte_pktmbuf_free(buffer);

@@ -7,6 +7,7 @@
 #include "tests/nic/keep_alive.h"
 #include "tests/nic/nic.h"
 
+#include <net/if.h>
 #include <pthread.h>
 
 enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240, CABLE_RING = 1024 };
@@ -29,8 +30,9 @@ struct cable_queue {
 };
 
 struct cable {
-	int tap, kernel;      // kernel: -1 unless the NIC is bifurcated
-	pthread_mutex_t lock; // of `nic`
+	int tap, kernel;             // kernel: -1 unless the NIC is bifurcated
+	char interface[IF_NAMESIZE]; // of `kernel`
+	pthread_mutex_t lock;        // of `nic`
 	struct nic nic;
 	struct keep_alive keep_alive;
 	_Atomic bool started;
@@ -39,12 +41,18 @@ struct cable {
 	_Atomic bool held;            // the transmit queues take nothing
 	bool has_hung;                // a queue hangs only once
 	_Atomic bool reports_removal; // the configuration has asked for that event
+	// Linux has merged both NICs (bus.h): function 0 has the queues for both cables.
+	struct cable *_Atomic owner;  // of function 1: function 0, or NULL
+	struct cable *_Atomic second; // of function 0: function 1, or NULL
 	struct cable_queue queues[CABLE_QUEUES];
 	void *handles[CABLE_QUEUES]; // the queues, as DPDK passes them to the burst functions
 };
 
 // Starts the threads, which run until the process ends. Returns 0 or a negative errno.
 int cable_plug(struct cable *cable, int tap, int kernel);
+
+// Tells if the kernel's interface of a bifurcated NIC has a link.
+bool cable_has_link(const struct cable *cable);
 
 // Moves the queue's oldest frame to an empty buffer. Returns false if no frame waits.
 bool cable_take(struct cable_queue *queue, struct rte_mbuf *buffer);

@@ -33,7 +33,7 @@ static void set_kernel_mtu(const struct cable *cable)
 {
 	struct ifreq request = {.ifr_mtu = cable->nic.mtu};
 	const int fd = socket(AF_INET, SOCK_DGRAM, 0);
-	bus_interface(cable, request.ifr_name);
+	memcpy(request.ifr_name, cable->interface, IF_NAMESIZE);
 	ioctl(fd, SIOCSIFMTU, &request);
 	close(fd);
 }
@@ -41,12 +41,11 @@ static void set_kernel_mtu(const struct cable *cable)
 int rte_eth_dev_info_get(uint16_t port_id, struct rte_eth_dev_info *dev_info)
 {
 	const int result = REAL(rte_eth_dev_info_get)(port_id, dev_info);
-	char name[IF_NAMESIZE];
 	if (result != 0 || !bus_cable(port_id))
 		return result;
 	nic_describe(&CABLE.nic, dev_info);
-	bus_interface(&CABLE, name);
-	dev_info->if_index = CABLE.kernel < 0 ? 0 : if_nametoindex(name); // mlx5_dev_infos_get
+	// mlx5_dev_infos_get. For a merged device, it is not the bond either (mlx5_ifindex).
+	dev_info->if_index = CABLE.kernel < 0 ? 0 : if_nametoindex(CABLE.interface);
 	return 0;
 }
 
@@ -107,7 +106,8 @@ int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
 		CABLE.has_hung = true;
 		fputs("model: a queue has stopped\n", stderr);
 	}
-	if (unplugged)
+	// mlx5_link_update asks the interface of function 0, also for a merged device.
+	if (unplugged || (CABLE.second && !cable_has_link(&CABLE)))
 		*link = (struct rte_eth_link){0};
 	if (!CABLE.started && CABLE.nic.profile->resetting == NIC_RESET_NO_LINK) // ice_link_update
 		*link = (struct rte_eth_link){.link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
