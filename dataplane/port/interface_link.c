@@ -19,7 +19,7 @@ enum { ANSWER_SIZE = 32768 }; // the kernel's own largest part of an answer
 enum { TX_DROPPED = offsetof(struct rtnl_link_stats64, tx_dropped) };
 enum { RX_MISSED = offsetof(struct rtnl_link_stats64, rx_missed_errors) };
 
-static uint8_t answer[ANSWER_SIZE];
+static thread_local uint8_t answer[ANSWER_SIZE];
 
 static void read_attribute(
 	const struct attribute *attribute, struct interface_facts *out, uint32_t *master)

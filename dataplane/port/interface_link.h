@@ -23,7 +23,7 @@ struct interface_filters {
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
 // Queries the kernel for an interface by name, or by index if name is "". The outputs and the
-// result are the same as for interface_link_read. Only DPDK's main lcore calls it.
+// result are the same as for interface_link_read.
 int interface_link_ask(
 	const char *name, uint32_t index, struct interface_facts *out, uint32_t *master);
 
@@ -31,6 +31,5 @@ int interface_link_ask(
 // the interface `index`. Returns 1 if more datagrams follow, 0 if none does, or a negative errno.
 int interface_filters_read(
 	const void *datagram, size_t length, uint32_t index, struct interface_filters *out);
-// Queries the kernel for the filters of an interface. Returns 0 or a negative errno. Only DPDK's
-// main lcore calls it.
+// Queries the kernel for the filters of an interface. Returns 0 or a negative errno.
 int interface_filters_ask(uint32_t index, bool with_vlans, struct interface_filters *out);
