@@ -49,10 +49,11 @@ static int write_note(const struct self_restart *restart, const struct self_rest
 	return pwrite(restart->fd, note, sizeof(*note), 0) == sizeof(*note) ? 0 : -ENOSPC;
 }
 
-// Returns what the next start will find of a port.
-static struct footprint_port foresee(const struct config *next, const struct port *port)
+// Returns what the next start will find of its port `index`, which is like `port`.
+static struct footprint_port foresee(
+	const struct config *next, unsigned index, const struct port *port)
 {
-	const struct config_port *config = &next->dataplane.ports[port->index];
+	const struct config_port *config = &next->dataplane.ports[index];
 	const struct port_kind *kind = port_kind_of(config);
 	struct footprint_port shape = buffers_shape(port);
 	struct interface_facts facts;
@@ -60,25 +61,28 @@ static struct footprint_port foresee(const struct config *next, const struct por
 		kind->has_kernel &&
 		interface_facts(kind->on_interface ? config->target : config->kernel, &facts) == 0;
 	if (kind->on_interface)
-		return footprint_port_of(next, port->index, found ? &facts : nullptr);
+		return footprint_port_of(next, index, found ? &facts : nullptr);
 	if (found)
 		shape.mtu = facts.mtu;
 	return shape;
 }
+
+static struct fallback next; // of the latest check_start; too large for the stack
 
 // A start that fails would end all calls.
 static int check_start(const struct dataplane *dataplane, const struct port *port,
 	struct life_wish wish, const struct fallback_reasons *reasons,
 	char obstacle[static PORT_ERROR_SIZE])
 {
-	static struct fallback next; // too large for the stack
-	struct footprint_port shapes[PORTS_MAX];
+	struct footprint_port shapes[PORTS_MAX] = {};
 	fallback_choose(dataplane->configured, reasons, &next);
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
+	// The ports of a ConnectX in a bond may become fewer or more.
+	for (unsigned p = 0; p < next.config.dataplane.port_count; p++) {
 		const int result = port_check(&next.config.dataplane.ports[p], obstacle);
 		if (result != 0 && (p == port->index || !port_may_come(result)))
 			return result;
-		shapes[p] = foresee(&next.config, &dataplane->ports[p]);
+		shapes[p] = foresee(
+			&next.config, p, p < dataplane->port_count ? &dataplane->ports[p] : port);
 	}
 	if (wish.mtu > shapes[port->index].mtu)
 		shapes[port->index].mtu = wish.mtu;
@@ -117,7 +121,8 @@ int self_restart_ask(struct dataplane *dataplane, const struct port *port, struc
 			LIFE_RESTARTS_MAX, LIFE_RESTARTS_MS / 60000);
 		return -EBUSY;
 	}
-	for (unsigned p = 0; p < dataplane->port_count; p++)
+	const bool keeps_indexes = next.config.dataplane.port_count == dataplane->port_count;
+	for (unsigned p = 0; keeps_indexes && p < dataplane->port_count; p++)
 		if (dataplane->ports[p].tap_index)
 			memcpy(note.taps[p], dataplane->ports[p].kernel_interface,
 				sizeof(note.taps[p]));
