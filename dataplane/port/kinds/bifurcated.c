@@ -8,6 +8,7 @@
 #include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/port/kinds/pci.h"
 #include "dataplane/port/kinds/table.h"
+#include "dataplane/port/kinds/lag.h"
 #include "dataplane/port/port_error.h"
 
 #include <rte_common.h>
@@ -20,6 +21,9 @@
 static int check(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	struct interface_facts facts;
+	if (lag_has_changed(port->config->target, port->config->kernel))
+		return port_fail(error, port, -ERESTART, "its RDMA device no longer belongs to %s",
+			port->config->kernel);
 	// The limits of only one of these two, such as AF_XDP's MTU, do not hold for this port.
 	int result = on_interface_check(port, INTERFACE_AF_XDP, &facts, error);
 	if (result == -EINVAL)
@@ -40,6 +44,11 @@ static int prepare(struct port *port, const struct steer_config *, char[static P
 {
 	steer_detach(port->config->kernel, &port->kept);
 	steer_tc_detach(port->config->kernel, &port->kept);
+	const struct lag lag = lag_find(port->config->target);
+	for (unsigned m = 0; lag.bond[0] && m < lag.count; m++) {
+		steer_detach(lag.members[m].interface, &port->kept);
+		steer_tc_detach(lag.members[m].interface, &port->kept);
+	}
 	return 0;
 }
 
@@ -62,6 +71,7 @@ static bool read_macs(struct port *port)
 
 static int make(struct port *port, char error[static PORT_ERROR_SIZE])
 {
+	lag_await(port->config->target);
 	const int result = check(port, error);
 	if (result)
 		return result;
@@ -73,9 +83,13 @@ static int make(struct port *port, char error[static PORT_ERROR_SIZE])
 static struct port_fault find_fault(struct port *port, unsigned looks)
 {
 	const struct port_fault fault = pci_fault(port, looks);
-	if (fault.degree == LIFE_FINE && looks & PORT_LOOK_DEVICE)
-		return on_interface_fault(port, nullptr);
-	return fault;
+	if (fault.degree != LIFE_FINE || !(looks & PORT_LOOK_DEVICE))
+		return fault;
+	// Linux adds the devices one by one, so a port may have opened while a LAG looked merged.
+	if (looks & PORT_LOOK_SETTINGS &&
+		lag_has_changed(port->config->target, port->config->kernel))
+		return (struct port_fault){LIFE_IMPAIRED, "the NIC's RDMA devices have changed"};
+	return on_interface_fault(port, nullptr);
 }
 
 static bool follow(struct port *port, unsigned, char[static PORT_ERROR_SIZE])

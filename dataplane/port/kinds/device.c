@@ -38,11 +38,24 @@ static void inherit_mac(struct port *port)
 		memcpy(port->mac, tap.mac, sizeof(port->mac));
 }
 
+int device_find(const char *device, uint16_t *id)
+{
+	const size_t length = strlen(device);
+	char name[RTE_ETH_NAME_MAX_LEN];
+	for (uint16_t other = 0; other < RTE_MAX_ETHPORTS; other++) {
+		if (rte_eth_dev_is_valid_port(other) &&
+			rte_eth_dev_get_name_by_port(other, name) == 0 &&
+			strncmp(name, device, length) == 0 && name[length] == '_')
+			return rte_eth_dev_get_port_by_name(name, id);
+	}
+	return rte_eth_dev_get_port_by_name(device, id);
+}
+
 int device_take(struct port *port,
 	void (*limit)(struct port *port, const struct rte_eth_dev_info *info),
 	char error[static PORT_ERROR_SIZE])
 {
-	int result = rte_eth_dev_get_port_by_name(port->device, &port->id);
+	int result = device_find(port->device, &port->id);
 	if (result)
 		return port_fail_device(error, port, result, "finding the DPDK device");
 	port->made = true;

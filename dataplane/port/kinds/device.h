@@ -19,6 +19,9 @@ typedef int device_receiver(
 // Creates a virtual device of this driver, and takes it.
 [[nodiscard]] int device_add(struct port *port, const char *driver, const char *arguments,
 	char error[static PORT_ERROR_SIZE]);
+// Writes the port id of a device. mlx5 appends to the name of a merged one (lag.h). Returns 0 or
+// a negative errno.
+[[nodiscard]] int device_find(const char *device, uint16_t *id);
 // Takes the device called port->device: its id, its driver and its MAC address. `limit` may lower
 // port->queues before they are checked, and may be nullptr.
 [[nodiscard]] int device_take(struct port *port,

@@ -5,32 +5,23 @@
 
 #include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
+#include "dataplane/port/kinds/sysfs.h"
+#include "dataplane/port/kinds/lag.h"
 #include "lib/config/footprint.h"
 
-#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 
 // Reads the kernel's interface of a PCI device. Returns false if there is none.
 static bool find_interface(const char *address, struct interface_facts *out)
 {
-	char pattern[96];
-	glob_t paths = {0};
-	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/devices/%.32s/{,virtio*/}net/*", address);
-	const bool found = glob(pattern, GLOB_BRACE, NULL, &paths) == 0 &&
-			   interface_facts(strrchr(paths.gl_pathv[0], '/') + 1, out) == 0;
-	globfree(&paths);
-	return found;
+	struct interface_facts link;
+	return sysfs_interface(address, &link) && interface_facts(link.name, out) == 0;
 }
 
 bool fallback_is_bifurcated(const char *address)
 {
-	char pattern[96];
-	glob_t paths = {0};
-	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/drivers/{mlx?_core,mana}/%.32s", address);
-	const bool found = glob(pattern, GLOB_BRACE, NULL, &paths) == 0;
-	globfree(&paths);
-	return found;
+	return sysfs_has("bus/pci/drivers/{mlx?_core,mana}", address, "");
 }
 
 // Writes why af_xdp would not start on a port. Leaves `out` alone if it would. `ample`: the least
@@ -64,9 +55,11 @@ void fallback_choose(const struct config *configured, const struct fallback_reas
 	out->config = *configured;
 	out->configured = configured;
 	out->reasons = *reasons;
+	lag_arrange(&out->config, reasons->bifurcated == 0);
+	memcpy(out->wanted, ports, sizeof(out->wanted));
 	memset(out->no_xdp, 0, sizeof(out->no_xdp));
 	memset(out->shares_nic, 0, sizeof(out->shares_nic));
-	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
+	for (unsigned i = 0; i < out->config.dataplane.port_count; i++) {
 		if (port_kind_of(&ports[i])->on_interface)
 			interface_facts(ports[i].target, &facts[i]); // port_check reports a failure
 		if (ports[i].type != CONFIG_PORT_PCI || !find_interface(ports[i].target, &facts[i]))
@@ -74,18 +67,19 @@ void fallback_choose(const struct config *configured, const struct fallback_reas
 		out->shares_nic[i] = fallback_is_bifurcated(ports[i].target);
 		ports[i].bifurcated = out->shares_nic[i] && reasons->bifurcated == 0;
 		if (ports[i].bifurcated) {
-			memcpy(ports[i].kernel, facts[i].name, sizeof(ports[i].kernel));
+			const struct lag lag = lag_find(ports[i].target);
+			strcpy(ports[i].kernel, lag.bond[0] ? lag.bond : facts[i].name);
 			continue;
 		}
 		ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
 		memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
 	}
-	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
+	for (unsigned i = 0; i < out->config.dataplane.port_count; i++) {
 		if (ports[i].type != CONFIG_PORT_AF_XDP)
 			continue;
 		if (reasons->refuses_xdp[i])
 			snprintf(out->no_xdp[i], INTERFACE_TEXT_SIZE, "the driver refuses XDP");
-		else if (configured->dataplane.ports[i].type == CONFIG_PORT_PCI)
+		else if (out->wanted[i].type == CONFIG_PORT_PCI)
 			judge_xdp(&out->config, facts, i, out->shares_nic[i], out->no_xdp[i]);
 		if (out->no_xdp[i][0])
 			ports[i].type = CONFIG_PORT_AF_PACKET;
@@ -95,7 +89,7 @@ void fallback_choose(const struct config *configured, const struct fallback_reas
 bool fallback_describe(
 	const struct fallback *fallback, unsigned index, char text[static PORT_ERROR_SIZE])
 {
-	const struct config_port *wanted = &fallback->configured->dataplane.ports[index];
+	const struct config_port *wanted = &fallback->wanted[index];
 	const struct config_port *port = &fallback->config.dataplane.ports[index];
 	char names[2][PORT_NAME_SIZE];
 	port_name(wanted, names[0]);
@@ -109,7 +103,7 @@ bool fallback_describe(
 
 enum api_tap fallback_code(const struct fallback *fallback, unsigned index)
 {
-	const enum config_port_type wanted = fallback->configured->dataplane.ports[index].type;
+	const enum config_port_type wanted = fallback->wanted[index].type;
 	if (wanted == fallback->config.dataplane.ports[index].type)
 		return 0;
 	if (wanted == CONFIG_PORT_AF_XDP)

@@ -22,6 +22,9 @@ struct fallback_reasons {
 struct fallback {
 	const struct config *configured;
 	struct config config; // a shallow copy of it, with the chosen ports
+	// What each port would be without a fallback. These are the file's ports, except for
+	// lag.h.
+	struct config_port wanted[CONFIG_PORTS_MAX];
 	struct fallback_reasons reasons;
 	bool shares_nic[CONFIG_PORTS_MAX]; // the port's NIC has a bifurcated driver
 	// For each port whose fallback is af_packet, the reason why it is not af_xdp. Empty for all

@@ -110,7 +110,7 @@ static int probe(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	uint16_t id;
 	snprintf(port->device, sizeof(port->device), "%.31s", port->config->target);
-	if (rte_eth_dev_get_port_by_name(port->device, &id) == 0)
+	if (device_find(port->device, &id) == 0)
 		return 0;
 	eal_clear_log();
 	if (rte_eal_hotplug_add("pci", port->device, pci_arguments(port->config)) == 0)
@@ -142,7 +142,7 @@ static int probe_again(struct port *port, char error[static PORT_ERROR_SIZE])
 	pci_close(port);
 	int result = probe(port, error);
 	if (result == 0)
-		result = rte_eth_dev_get_port_by_name(port->device, &port->id);
+		result = device_find(port->device, &port->id);
 	port->made = result == 0;
 	return result;
 }

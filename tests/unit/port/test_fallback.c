@@ -2,6 +2,7 @@
 // The port that takes the place of a pci port while the kernel drives its NIC.
 // wrap: glob
 // wrap: interface_facts
+// wrap: interface_link_facts
 #include "dataplane/port/kinds/fallback.h"
 
 #include <glob.h>
@@ -24,6 +25,8 @@ int __real_glob(const char *pattern, int flags, int (*failed)(const char *, int)
 int __wrap_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out);
 int __wrap_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out)
 {
+	if (strcmp(pattern, "/sys/module/mlx5_ib") == 0)
+		return GLOB_NOMATCH;
 	assert_non_null(strstr(pattern, "/0000:01:00.0"));
 	if (strcmp(nic.driver, "vfio-pci") == 0 ||
 		(strstr(pattern, "/drivers/") && strcmp(nic.driver, "mlx5_core") != 0))
@@ -37,6 +40,12 @@ int __wrap_interface_facts(const char *name, struct interface_facts *out)
 	assert_string_equal(name, "eth7");
 	*out = nic;
 	return 0;
+}
+
+int __wrap_interface_link_facts(const char *name, struct interface_facts *out);
+int __wrap_interface_link_facts(const char *name, struct interface_facts *out)
+{
+	return __wrap_interface_facts(name, out);
 }
 
 static enum config_port_type choose(const char *driver, unsigned queues, unsigned mtu)
