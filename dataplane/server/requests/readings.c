@@ -166,7 +166,7 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	out->stalls = port->stalls;
 	memcpy(out->steering, port->ways.way, sizeof(out->steering));
 	memcpy(out->mac, port->mac, sizeof(out->mac));
-	port_name(&dataplane->configured->dataplane.ports[position], out->name);
+	port_name(&dataplane->fallback->wanted[position], out->name);
 	memcpy(out->driver, port->driver, sizeof(out->driver));
 	memcpy(out->kernel_interface, port->kernel_interface, sizeof(out->kernel_interface));
 	if (port->kind->by_sockets) {
