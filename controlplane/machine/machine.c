@@ -275,3 +275,11 @@ void machine_forget(struct machine *machine)
 	ruleset_forget(&machine->ruleset);
 	*machine = (struct machine){0};
 }
+
+bool machine_are_siblings(
+	const struct machine_interface *one, const struct machine_interface *other)
+{
+	return one != other && one->bifurcated && other->bifurcated &&
+	       interface_is_bonded(&one->facts) && one->master == other->master &&
+	       strncmp(one->bus, other->bus, strcspn(one->bus, ".")) == 0;
+}

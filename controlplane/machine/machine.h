@@ -96,6 +96,11 @@ void machine_forget(struct machine *machine);
 // Returns the NUMA node of the PCI device at `bus`, such as "0000:01:00.0", or -1 if it is unknown.
 int machine_read_pci_node(const char *bus);
 
+// Tells if two different interfaces are ports of one ConnectX, and members of one bond. A pci line
+// for either then serves both.
+[[nodiscard]] bool machine_are_siblings(
+	const struct machine_interface *one, const struct machine_interface *other);
+
 // Returns the interface with this name, or NULL if the machine has none. machine_find_index and
 // machine_find_address do the same for an interface index and for an IP address.
 const struct machine_interface *machine_find(const struct machine *machine, const char *name);

@@ -21,6 +21,9 @@ enum {
 #define MTU_MARK        "While the relay runs, it lowers the MTU of "
 #define INTERRUPTS_MARK "this keeps its interrupts there too"
 #define NO_MEMBERS      "Ports on the members of the bond would be faster, but "
+#define SIBLING_SERVED  ", a port of the same ConnectX in the same bond."
+#define SIBLING_HASH                                                                               \
+	"Give the bond xmit_hash_policy layer3+4, or the NIC may send all calls by one link."
 
 __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char *format, ...)
 {
@@ -61,16 +64,45 @@ static void name_port(const struct chosen_port *port, char *out, size_t size)
 		bonded ? facts->master : "", bonded ? ", which" : "");
 }
 
-static void write_pci_port(const struct chosen_port *port, FILE *out)
+// Tells if the line of a lower PCI function serves this NIC.
+static bool follows_sibling(const struct choice *choice, const struct machine_interface *nic)
+{
+	for (unsigned i = 0; i < choice->port_count; i++) {
+		const struct machine_interface *other = choice->ports[i].interface;
+		if (machine_are_siblings(nic, other) && strcmp(other->bus, nic->bus) < 0)
+			return true;
+	}
+	return false;
+}
+
+static void write_siblings(
+	const struct choice *choice, const struct machine_interface *nic, FILE *out)
+{
+	bool any = false;
+	for (unsigned i = 0; i < choice->port_count; i++) {
+		const struct machine_interface *other = choice->ports[i].interface;
+		if (!machine_are_siblings(nic, other))
+			continue;
+		because(out, "This line also serves %s" SIBLING_SERVED, other->facts.name);
+		any = true;
+	}
+	if (any)
+		because(out, SIBLING_HASH);
+}
+
+static void write_pci_port(const struct choice *choice, const struct chosen_port *port, FILE *out)
 {
 	const struct machine_interface *nic = port->interface;
 	char name[INTERFACE_TEXT_SIZE];
+	if (follows_sibling(choice, nic))
+		return;
 	name_port(port, name, sizeof(name));
 	if (nic->bifurcated) {
 		because(out,
 			"%s The kernel keeps the interface and its driver; the NIC gives only the "
 			"relay's UDP packets to DPDK.",
 			name);
+		write_siblings(choice, nic, out);
 		fprintf(out, "port = pci:%s\n", nic->bus);
 		return;
 	}
@@ -138,7 +170,7 @@ static void write_ports(const struct machine *machine, const struct choice *choi
 			because(out, "The relay does not take over the whole NIC %s: %s.",
 				port->interface->facts.name, choice_why_not_whole(port->interface));
 		if (port->whole)
-			write_pci_port(port, out);
+			write_pci_port(choice, port, out);
 		else if (port->use == INTERFACE_AF_XDP)
 			write_xdp_port(port, out);
 		else
@@ -292,8 +324,9 @@ bool proposal_is_reason(const char *comment, size_t length)
 {
 	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP, PROPOSAL_FASTEST,
 		PROPOSAL_FIREWALL, "The other port types are faster, but ",
-		"The relay does not take over the whole NIC ", NO_MEMBERS,
-		"The number of workers is also limited by", "is attached: one for the main thread",
+		"The relay does not take over the whole NIC ", NO_MEMBERS, SIBLING_SERVED,
+		SIBLING_HASH, "The number of workers is also limited by",
+		"is attached: one for the main thread",
 		"The relay cannot connect to other relays: ",
 		" packet buffers and the tables take ",
 		", and the public address that clients on the",

@@ -591,6 +591,22 @@ static void only_a_connectx_is_a_pci_port_in_a_bond(void **state)
 	assert_falls_back("\nport = af_xdp:eth0", "the frames of a backup member");
 }
 
+static void one_line_serves_the_bonded_ports_of_a_connectx(void **state)
+{
+	(void)state;
+	struct machine_interface *members = machine_add_bond(BOND_MODE_8023AD);
+	machine_add_address("185.1.1.1", "bond0.7", "bond0.7");
+	be_connectx(&members[0], "0000:01:00.1");
+	be_connectx(&members[1], "0000:01:00.0");
+	wish.cards = true;
+	assert_ports("pci:0000:01:00.0 ");
+	assert_non_null(strstr(text, "This line also serves eth0"));
+	assert_non_null(strstr(text, "xmit_hash_policy layer3+4"));
+	be_connectx(&members[0], "0000:02:00.1");
+	assert_ports("pci:0000:02:00.1 pci:0000:01:00.0 ");
+	assert_null(strstr(text, "xmit_hash_policy"));
+}
+
 static void cards_of_a_running_relay(void **state)
 {
 	(void)state;
@@ -630,6 +646,7 @@ int main(void)
 		ON_A_MACHINE(a_bond_whose_members_cannot_serve_says_why),
 		ON_A_MACHINE(a_connectx_keeps_its_interface_and_vlans),
 		ON_A_MACHINE(only_a_connectx_is_a_pci_port_in_a_bond),
+		ON_A_MACHINE(one_line_serves_the_bonded_ports_of_a_connectx),
 		ON_A_MACHINE(cards_of_a_running_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
