@@ -132,6 +132,24 @@ static bool is_left_out(const struct interface_facts *facts)
 	       !interface_bond_sends(facts);
 }
 
+// Tells if a pci line serves the member together with another port of its ConnectX.
+static bool shares_port(const struct machine *machine, const struct config *config,
+	const struct machine_interface *member)
+{
+	for (unsigned p = 0; p < config->dataplane.port_count; p++) {
+		const struct config_port *port = &config->dataplane.ports[p];
+		for (size_t i = 0; port->type == CONFIG_PORT_PCI && i < machine->interface_count;
+			i++) {
+			const struct machine_interface *sibling = &machine->interfaces[i];
+			if (machine_are_siblings(member, sibling) &&
+				(strcmp(port->target, sibling->bus) == 0 ||
+					strcmp(port->target, member->bus) == 0))
+				return true;
+		}
+	}
+	return false;
+}
+
 static void check_bonds(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
@@ -142,7 +160,13 @@ static void check_bonds(
 		if (!bond || !interface_is_bonded(facts) || has_port(config, bond) ||
 			!member_with_port(machine, config, bond))
 			continue;
-		if (!has_port(config, member))
+		const bool shares = shares_port(machine, config, member);
+		if (shares && !facts->carrier) // the dataplane's port has only the bond's link
+			status_warn(warnings,
+				"%s, a member of the bond %s, has no link: check its cable and the "
+				"device at the other end",
+				facts->name, facts->master);
+		else if (!shares && !has_port(config, member))
 			status_warn(warnings,
 				"%s is a member of the bond %s, but not a dataplane port, so its "
 				"packets take the kernel's slow path: add \"port = af_xdp:%s\" and "
