@@ -55,6 +55,10 @@ bond_members() {
 	LAB_NAME=$LAB_NAME LAB_DIR=$LAB_DIR LAB_BIN=$LAB_BIN tests/python3 tests/kernel/bond.py
 }
 
+connectx_bond() {
+	tests/system/port/test_nic_bond.py
+}
+
 vlan() {
 	wire
 	ip -n "$LAB_NAME-relay" address flush dev r0
@@ -107,4 +111,4 @@ tunnels() {
 	done
 }
 
-try "${CHECKS:-bond bond_members vlan vlan_made_again dummy tunnels}"
+try "${CHECKS:-bond bond_members connectx_bond vlan vlan_made_again dummy tunnels}"
