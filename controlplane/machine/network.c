@@ -3,7 +3,8 @@
 #include "controlplane/machine/network.h"
 
 #include "controlplane/machine/netlink.h"
-#include "lib/net/link_info.h"
+#include "lib/host/interface_link.h"
+#include "lib/net/attribute.h"
 
 #include <errno.h>
 #include <linux/if.h>
@@ -28,69 +29,25 @@ static void *append(void **list, size_t *count, size_t size)
 
 // ---- interfaces ----
 
-static void copy_text(const struct nlattr *attribute, char *out, size_t size)
-{
-	snprintf(out, size, "%.*s", (int)mnl_attr_get_payload_len(attribute),
-		(const char *)mnl_attr_get_payload(attribute));
-}
-
-struct link {
-	struct interface_facts *facts;
-	uint32_t master, lower;
-};
-
-static int take_link_attribute(const struct nlattr *attribute, void *context)
-{
-	struct link *link = context;
-	struct interface_facts *facts = link->facts;
-	size_t length = mnl_attr_get_payload_len(attribute);
-	switch (mnl_attr_get_type(attribute)) {
-	case IFLA_IFNAME:
-		copy_text(attribute, facts->name, sizeof(facts->name));
-		break;
-	case IFLA_MTU:
-		if (length == sizeof(uint32_t))
-			facts->mtu = mnl_attr_get_u32(attribute);
-		break;
-	case IFLA_MASTER:
-		if (length == sizeof(uint32_t))
-			link->master = mnl_attr_get_u32(attribute);
-		break;
-	case IFLA_LINK:
-		if (length == sizeof(uint32_t))
-			link->lower = mnl_attr_get_u32(attribute);
-		break;
-	case IFLA_ADDRESS:
-		if (length == sizeof(facts->mac))
-			memcpy(facts->mac, mnl_attr_get_payload(attribute), length);
-		break;
-	case IFLA_LINKINFO:
-		link_info_read(mnl_attr_get_payload(attribute), length, facts);
-		break;
-	}
-	return MNL_CB_OK;
-}
-
 static int take_link(const struct nlmsghdr *message, void *context)
 {
 	struct machine *out = context;
-	const struct ifinfomsg *head = mnl_nlmsg_get_payload(message);
-	if (message->nlmsg_type != RTM_NEWLINK ||
-		mnl_nlmsg_get_payload_len(message) < sizeof(*head))
+	struct interface_facts facts;
+	uint32_t master;
+	if (interface_link_read(message, message->nlmsg_len, &facts, &master) != 0)
 		return MNL_CB_OK;
 	struct machine_interface *interface =
 		append((void **)&out->interfaces, &out->interface_count, sizeof(*out->interfaces));
 	if (!interface)
 		return MNL_CB_ERROR;
-	interface->facts.index = head->ifi_index;
-	interface->facts.up = head->ifi_flags & IFF_UP;
-	interface->facts.carrier = head->ifi_flags & IFF_LOWER_UP;
-	interface->facts.hardware = head->ifi_type;
+	const struct attribute all = {
+		.data = mnl_nlmsg_get_payload_offset(message, sizeof(struct ifinfomsg)),
+		.length = mnl_nlmsg_get_payload_len(message) - sizeof(struct ifinfomsg)};
+	const struct attribute lower = attribute_find(all, IFLA_LINK);
+	interface->facts = facts;
 	interface->numa_node = -1;
-	struct link link = {.facts = &interface->facts};
-	mnl_attr_parse(message, sizeof(*head), take_link_attribute, &link);
-	interface->master = (int)link.master;
-	interface->lower = strcmp(interface->facts.kind, "vlan") == 0 ? (int)link.lower : 0;
+	interface->master = (int)master;
+	interface->lower = strcmp(facts.kind, "vlan") == 0 ? (int)attribute_number(&lower) : 0;
 	return MNL_CB_OK;
 }
 

@@ -6,7 +6,7 @@
 // host of an untrusted virtual function may confirm promiscuous mode and ignore it.
 #pragma once
 
-#include "dataplane/port/interface_link.h"
+#include "lib/host/interface_link.h"
 
 // All zero for a NIC that has just started.
 struct nic_filters {

@@ -3,11 +3,11 @@
 
 #include "dataplane/port/nic_queues.h"
 
-#include "dataplane/port/interface.h"
 #include "ebpf/load.h"
 #include "lib/config/config.h"
 #include "lib/host/ethtool.h"
 #include "lib/host/ethtool_rss.h"
+#include "lib/host/interface.h"
 #include "lib/host/nic_interrupts.h"
 #include "lib/net/interface_queues.h"
 

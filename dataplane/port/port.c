@@ -3,8 +3,8 @@
 
 #include "dataplane/port/port.h"
 
-#include "dataplane/port/interface_link.h"
 #include "dataplane/port/kind.h"
+#include "lib/host/interface_link.h"
 
 #include <rte_ethdev.h>
 

@@ -4,7 +4,7 @@
 // the filters list no group address.
 //
 // topic: port
-#include "dataplane/port/interface_link.h"
+#include "lib/host/interface_link.h"
 #include "lib/net/link_info.h"
 
 #include <stdlib.h>

@@ -2,8 +2,6 @@
 // A port of AF_XDP sockets on a kernel interface. An XDP program gives them the relay's packets,
 // and leaves all others to the kernel.
 
-#include "dataplane/port/interface.h"
-#include "dataplane/port/interface_link.h"
 #include "dataplane/port/kinds/device.h"
 #include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/port/kinds/port_calls.h"
@@ -14,6 +12,8 @@
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_error.h"
 #include "lib/config/footprint.h"
+#include "lib/host/interface.h"
+#include "lib/host/interface_link.h"
 #include "lib/net/interface_queues.h"
 
 #include <rte_ethdev.h>

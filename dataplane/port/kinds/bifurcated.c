@@ -3,13 +3,13 @@
 // interface, so the port has no TAP. fallback.h finds such ports. ../README.md has the driver's
 // facts.
 
-#include "dataplane/port/interface.h"
-#include "dataplane/port/interface_link.h"
+#include "dataplane/port/kinds/lag.h"
 #include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/port/kinds/pci.h"
 #include "dataplane/port/kinds/table.h"
-#include "dataplane/port/kinds/lag.h"
 #include "dataplane/port/port_error.h"
+#include "lib/host/interface.h"
+#include "lib/host/interface_link.h"
 
 #include <rte_common.h>
 

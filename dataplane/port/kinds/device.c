@@ -3,11 +3,11 @@
 
 #include "dataplane/port/kinds/device.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/port_error.h"
 #include "lib/config/footprint.h"
+#include "lib/host/interface.h"
 
 #include <rte_dev.h>
 #include <rte_ethdev.h>

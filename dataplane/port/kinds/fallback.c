@@ -3,11 +3,11 @@
 
 #include "dataplane/port/kinds/fallback.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
-#include "dataplane/port/kinds/sysfs.h"
 #include "dataplane/port/kinds/lag.h"
+#include "dataplane/port/kinds/sysfs.h"
 #include "lib/config/footprint.h"
+#include "lib/host/interface.h"
 
 #include <stdio.h>
 #include <string.h>

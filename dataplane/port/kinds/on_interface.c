@@ -3,8 +3,8 @@
 
 #include "dataplane/port/kinds/on_interface.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/port_error.h"
+#include "lib/host/interface.h"
 #include "lib/log/shell_word.h"
 
 #include <errno.h>

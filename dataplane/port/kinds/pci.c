@@ -4,13 +4,13 @@
 #include "dataplane/port/kinds/pci.h"
 
 #include "dataplane/port/eal.h"
-#include "dataplane/port/interface.h"
-#include "dataplane/port/interface_link.h"
 #include "dataplane/port/kinds/device.h"
 #include "dataplane/port/kinds/fallback.h"
 #include "dataplane/port/kinds/table.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/steering/rss.h"
+#include "lib/host/interface.h"
+#include "lib/host/interface_link.h"
 
 #include <rte_dev.h>
 #include <rte_ethdev.h>

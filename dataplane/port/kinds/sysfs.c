@@ -3,7 +3,7 @@
 
 #include "dataplane/port/kinds/sysfs.h"
 
-#include "dataplane/port/interface.h"
+#include "lib/host/interface.h"
 
 #include <glob.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A port on DPDK's TAP driver. The kernel's side of that TAP is the wire.
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kinds/device.h"
 #include "dataplane/port/kinds/table.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/port_error.h"
+#include "lib/host/interface.h"
 
 #include <stdio.h>
 #include <string.h>

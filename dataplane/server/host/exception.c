@@ -3,15 +3,15 @@
 
 #include "dataplane/server/host/exception.h"
 
-#include "dataplane/port/interface.h"
-#include "dataplane/port/interface_link.h"
+#include "dataplane/port/kind.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/port_error.h"
-#include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/taps.h"
+#include "lib/host/interface.h"
+#include "lib/host/interface_link.h"
 
 #include <rte_ethdev.h>
 

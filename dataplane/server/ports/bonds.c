@@ -3,10 +3,10 @@
 
 #include "dataplane/server/ports/bonds.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"
+#include "lib/host/interface.h"
 
 #include <errno.h>
 

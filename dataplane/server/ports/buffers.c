@@ -3,12 +3,12 @@
 
 #include "dataplane/server/ports/buffers.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/ports/queues.h"
+#include "lib/host/interface.h"
 
 #include <rte_launch.h>
 #include <rte_lcore.h>

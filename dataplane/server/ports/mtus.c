@@ -3,10 +3,10 @@
 
 #include "dataplane/server/ports/mtus.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
+#include "lib/host/interface.h"
 
 #include <rte_common.h>
 

@@ -3,7 +3,6 @@
 
 #include "dataplane/server/ports/ports.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/nic_queues.h"
@@ -11,13 +10,14 @@
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/host/sharing.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/server/ports/queues.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
-#include "dataplane/server/ports/queues.h"
 #include "dataplane/server/say.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/handoff.h"
+#include "lib/host/interface.h"
 #include "lib/host/nic_interrupts.h"
 #include "lib/sandbox/sandbox.h"
 

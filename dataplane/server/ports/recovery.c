@@ -3,7 +3,6 @@
 
 #include "dataplane/server/ports/recovery.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/host/exception.h"
@@ -12,6 +11,7 @@
 #include "dataplane/server/ports/queues.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"
+#include "lib/host/interface.h"
 
 #include <rte_common.h>
 #include <rte_ethdev.h>

@@ -3,11 +3,11 @@
 
 #include "dataplane/server/ports/self_restart.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "lib/host/clock_ms.h"
+#include "lib/host/interface.h"
 
 #include <sys/stat.h>
 

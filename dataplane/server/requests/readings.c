@@ -5,19 +5,19 @@
 
 #include "dataplane/server/requests/private.h"
 
-#include "dataplane/port/interface.h"
 #include "dataplane/port/kind.h"
 #include "dataplane/port/kinds/fallback.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/exception.h"
-#include "dataplane/server/requests/guard_requests.h"
-#include "dataplane/server/requests/port_details.h"
 #include "dataplane/server/host/host.h"
 #include "dataplane/server/host/socket_port.h"
+#include "dataplane/server/requests/guard_requests.h"
+#include "dataplane/server/requests/port_details.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "ebpf/load.h"
 #include "lib/config/difference.h"
+#include "lib/host/interface.h"
 
 #include <rte_ethdev.h>
 #include <rte_mempool.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An af_xdp port on large NICs: its queues, its steering, and the NIC's settings afterwards.
 // wrap: ioctl
-#include "dataplane/port/interface.h"
+#include "lib/host/interface.h"
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/steering/homes.h"
 #include "dataplane/steering/rss_kernel.h"

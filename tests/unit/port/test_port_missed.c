@@ -3,7 +3,7 @@
 // the test gives the kernel's answer.
 //
 // wrap: interface_link_ask
-#include "dataplane/port/interface_link.h"
+#include "lib/host/interface_link.h"
 #include "dataplane/port/port.h"
 
 #include <linux/rtnetlink.h>

@@ -2,7 +2,7 @@
 // RTM_GETLINK and RTM_GETNEIGH; see interface_link.h. The answers are the kernel's, and are read
 // with bounds all the same.
 
-#include "dataplane/port/interface_link.h"
+#include "lib/host/interface_link.h"
 
 #include "lib/net/attribute.h"
 #include "lib/net/link_info.h"

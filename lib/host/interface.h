@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the properties of a Linux network interface, and sets its MAC address, MTU and up state.
-// Only DPDK's main lcore calls these functions. They fail with a negative errno: -ENODEV if the
+// Any thread may call these functions. They fail with a negative errno: -ENODEV if the
 // interface does not exist.
 #pragma once
 

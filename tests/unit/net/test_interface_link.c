@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // rtnetlink's description of an interface, laid out by hand as rtnetlink(7) and <linux/if_link.h>
 // have it, and cut off at every length.
-#include "dataplane/port/interface_link.h"
+#include "lib/host/interface_link.h"
 
 #include <linux/if_arp.h>
 #include <linux/if_bonding.h>

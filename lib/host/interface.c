@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Interface ioctls; see interface.h.
 
-#include "dataplane/port/interface.h"
+#include "lib/host/interface.h"
 
-#include "dataplane/port/interface_link.h"
 #include "lib/host/ethtool.h"
+#include "lib/host/interface_link.h"
 
 #include <linux/ethtool.h>
 #include <net/if.h>
