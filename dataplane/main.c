@@ -168,10 +168,11 @@ static void warn(const struct program *program)
 
 // Tells if the relay can start without a port whose check has failed, beside another port. A
 // bifurcated port would then fall back for good, so it is first waited for.
-static bool may_lack(const struct config *config, unsigned index, int result, bool waited)
+static bool may_lack(const struct program *program, unsigned index, int result, bool waited)
 {
-	return port_may_come(result) &&
-	       (port_kind_of(&config->dataplane.ports[index])->on_interface || waited);
+	if (port_kind_of(&program->fallback.config.dataplane.ports[index])->on_interface)
+		return port_may_come(result) || program->dataplane->resumes;
+	return port_may_come(result) && waited;
 }
 
 // Returns 0, or the failure of a port that keeps the relay from starting now.
@@ -185,7 +186,7 @@ static int check_ports(struct program *program, bool waited)
 		&program->fallback);
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const int result = port_check(&config->dataplane.ports[i], error);
-		const bool fatal = result != 0 && !may_lack(config, i, result, waited);
+		const bool fatal = result != 0 && !may_lack(program, i, result, waited);
 		any |= result == 0;
 		if (fatal || (result != 0 && first == 0)) {
 			snprintf(program->error, sizeof(program->error), "%s", error);
@@ -282,9 +283,10 @@ static int start(struct program *program)
 	if (result)
 		return result;
 	nic_queues_begin(program->config->node.run); // so that a start that fails restores the NICs
-	if (!self_restart_open(&dataplane->self_restart, program->config) &&
-		program->last_good.restored)
+	dataplane->resumes = self_restart_open(&dataplane->self_restart, program->config);
+	if (!dataplane->resumes && program->last_good.restored)
 		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, program->file);
+	dataplane->resumes |= program->last_good.restored;
 	result = wait_for(program, check_ports, port_may_come);
 	progress_begin();
 	progress_step("starting DPDK");

@@ -66,6 +66,8 @@ int steer_take_over(
 // The same, but also attaches the kept program to an interface that has none, and then returns 1.
 int steer_attach(
 	const char *ifname, const struct steer_kept *kept, char foreign[static STEER_NAME_SIZE]);
+// Returns the kernel's words on why this thread's last steer_attach has failed, or "".
+const char *steer_refusal(void);
 // Makes the XDP program redirect a queue's frames to `socket`, until that is closed.
 [[nodiscard]] int steer_add_socket(const struct steer_kept *kept, uint32_t queue, int socket);
 // Removes the kept XDP program, or that of a dead dataplane. *kept may be STEER_KEPT_NONE.

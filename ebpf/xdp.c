@@ -100,6 +100,21 @@ int steer_take_over(
 	return result < 0 ? result : 0;
 }
 
+static thread_local char refusal[160];
+
+// libbpf gives the kernel's extended acknowledgement only to its print hook.
+static int note_refusal(enum libbpf_print_level, const char *format, va_list arguments)
+{
+	if (strstr(format, "Kernel error message: %s"))
+		snprintf(refusal, sizeof(refusal), "%s", va_arg(arguments, const char *));
+	return 0;
+}
+
+const char *steer_refusal(void)
+{
+	return refusal;
+}
+
 int steer_attach(
 	const char *ifname, const struct steer_kept *kept, char foreign[static STEER_NAME_SIZE])
 {
@@ -109,6 +124,8 @@ int steer_attach(
 	if (result)
 		return result < 0 ? result : 0;
 	const struct steer_prints prints = steer_prints_silence();
+	refusal[0] = '\0';
+	libbpf_set_print(note_refusal);
 	result = bpf_xdp_attach(ifindex, kept->entry, XDP_FLAGS_UPDATE_IF_NOEXIST, nullptr);
 	steer_prints_restore(prints);
 	return result ? result : 1;

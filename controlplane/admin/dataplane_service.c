@@ -199,9 +199,10 @@ static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 {
 	if (port->has_exception & API_TAP_AWAY)
 		status_warn(warnings,
-			"port %.63s carries nothing, because its NIC was reset or is missing: the "
-			"relay takes it when it is back; if it stays away, see the log of "
-			"relay-dataplane, and check %s",
+			"port %.63s carries nothing, because its NIC was reset, is missing or does "
+			"not "
+			"open: the relay takes it when it is back; if it stays away, see the log "
+			"of relay-dataplane, and check %s",
 			port->name,
 			port->has_exception & API_TAP
 				? "with \"dpdk-devbind.py -s\" that it is bound to vfio-pci"

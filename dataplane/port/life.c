@@ -91,7 +91,7 @@ static void count_failure(struct life *life, enum life_outcome outcome, uint64_t
 		life->failures = LIFE_QUICK_ATTEMPTS;
 	life->turn_ms = now_ms + LIFE_PAUSE_MS;
 	const unsigned steps = life->failures - LIFE_QUICK_ATTEMPTS;
-	if (life->on_interface)
+	if (life->on_interface && outcome != LIFE_BLOCKED)
 		life->hold_ms =
 			now_ms + ((uint64_t)LIFE_PAUSE_MS
 					 << (steps < LIFE_HOLD_STEPS ? steps : LIFE_HOLD_STEPS));

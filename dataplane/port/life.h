@@ -42,6 +42,7 @@ enum life_outcome : uint8_t {
 	LIFE_DONE,
 	LIFE_FAILED,
 	LIFE_REFUSED, // it failed although the interface has a link
+	LIFE_BLOCKED, // another program is on the interface; such an attempt disturbs nothing
 	LIFE_UNFIT,   // the buffers do not suit the port, so a quick attempt cannot help
 };
 

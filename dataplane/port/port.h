@@ -85,6 +85,7 @@ struct port {
 	bool made, started;
 	bool away;          // its life (life.h) is not in the state LIFE_SERVING
 	bool refused;       // the driver refuses the port's kind, so only a fallback helps
+	bool displaced;     // another program has taken the place of its steering program
 	uint64_t zero_copy; // a bit for each queue whose driver receives into the pool
 	// The queues of a closed port whose buffers the kernel may still have.
 	struct port_hold {

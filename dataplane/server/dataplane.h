@@ -86,6 +86,7 @@ struct dataplane {
 	uint8_t secret[32];  // random, or from the ledger; kept for the control plane
 	uint64_t started_ms;
 	bool hugepages;
+	bool resumes; // this start follows a crash, or a restart that the dataplane has asked for
 	struct drain drain; // main: rw
 	struct peer_review peer_review;
 	struct restart restart;     // main: rw

@@ -116,8 +116,10 @@ static int start(struct port *port, char error[static PORT_ERROR_SIZE])
 
 static void close_sockets(struct port *port)
 {
+	char name[INTERFACE_NAME_SIZE];
 	if (port->kept.entry >= 0)
-		steer_tc_detach(port->config->target, &port->kept);
+		steer_tc_detach(on_interface_is_renamed(port, name) ? name : port->config->target,
+			&port->kept);
 	device_remove(port);
 }
 
@@ -142,7 +144,7 @@ static bool follow(struct port *port, unsigned looks, char notice[static PORT_ER
 	char foreign[STEER_NAME_SIZE];
 	if (looks & PORT_LOOK_SETTINGS && !port->without_program)
 		on_interface_tell_attached(
-			steer_tc_attach(interface, &port->kept, foreign), notice);
+			port, steer_tc_attach(interface, &port->kept, foreign), notice);
 	return false;
 }
 

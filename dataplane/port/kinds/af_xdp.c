@@ -168,10 +168,10 @@ static int attach(struct port *port, char error[static PORT_ERROR_SIZE])
 	if (!port->refused)
 		return on_interface_fail(error, port, result, foreign);
 	const struct interface_verdict doubt = interface_predict_xdp(&facts);
-	return port_fail(error, port, result, "%s",
-		doubt.judgement == INTERFACE_REFUSED
-			? doubt.text
-			: "the driver refuses XDP, and \"dmesg\" may say why");
+	if (doubt.judgement == INTERFACE_REFUSED)
+		return port_fail(error, port, result, "%s", doubt.text);
+	return port_fail(error, port, result, "the driver refuses XDP: %s",
+		steer_refusal()[0] ? steer_refusal() : "\"dmesg\" may say why");
 }
 
 // The driver opens a queue's socket when the queue is set up, and leaves it open if it fails.
@@ -223,6 +223,9 @@ static void close_sockets(struct port *port)
 {
 	struct descriptors_socket sockets[PORT_QUEUES_MAX] = {0};
 	const uint16_t queues = port->made ? port->queues : 0;
+	char name[INTERFACE_NAME_SIZE];
+	if (on_interface_is_renamed(port, name))
+		steer_detach(name, &port->kept);
 	if (port->made)
 		port->hold = xdp_hold_of(port);
 	for (uint16_t q = 0; q < queues; q++)
@@ -277,7 +280,7 @@ static bool follow(struct port *port, unsigned looks, char notice[static PORT_ER
 	char foreign[STEER_NAME_SIZE];
 	if (looks & PORT_LOOK_SETTINGS)
 		on_interface_tell_attached(
-			steer_attach(port->config->target, &port->kept, foreign), notice);
+			port, steer_attach(port->config->target, &port->kept, foreign), notice);
 	return false;
 }
 

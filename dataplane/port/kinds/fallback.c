@@ -78,7 +78,9 @@ void fallback_choose(const struct config *configured, const struct fallback_reas
 		if (ports[i].type != CONFIG_PORT_AF_XDP)
 			continue;
 		if (reasons->refuses_xdp[i])
-			snprintf(out->no_xdp[i], INTERFACE_TEXT_SIZE, "the driver refuses XDP");
+			snprintf(out->no_xdp[i], INTERFACE_TEXT_SIZE,
+				"the driver refuses XDP; a restart of relay-dataplane tries it "
+				"again");
 		else if (out->wanted[i].type == CONFIG_PORT_PCI)
 			judge_xdp(&out->config, facts, i, out->shares_nic[i], out->no_xdp[i]);
 		if (out->no_xdp[i][0])

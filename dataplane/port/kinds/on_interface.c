@@ -7,6 +7,8 @@
 #include "lib/host/interface.h"
 #include "lib/log/shell_word.h"
 
+#include <net/if.h>
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,20 +76,30 @@ struct port_fault on_interface_fault(const struct port *port, bool (*is_unbound)
 	bool deleted = interface_index(port->kernel_interface) != port->interface_index;
 	for (uint16_t q = 0; is_unbound && !deleted && q < port->queues; q++)
 		deleted = is_unbound(port->wake[q].fd);
-	if (!deleted)
-		return (struct port_fault){};
-	return (struct port_fault){
-		LIFE_BROKEN, "its interface was deleted; waiting until the interface exists again"};
+	if (deleted)
+		return (struct port_fault){LIFE_BROKEN, "its interface was deleted or renamed; "
+							"waiting until the interface exists again"};
+	if (port->displaced)
+		return (struct port_fault){
+			LIFE_BROKEN, "another program has replaced its steering program"};
+	return (struct port_fault){};
 }
 
-void on_interface_tell_attached(int result, char notice[static PORT_ERROR_SIZE])
+void on_interface_tell_attached(struct port *port, int result, char notice[static PORT_ERROR_SIZE])
 {
-	if (result == 0 || result == -EBUSY || result == -ENODEV)
+	port->displaced = result == -EBUSY || result == -EADDRINUSE;
+	if (result == 0 || result == -ENODEV || port->displaced)
 		return;
 	snprintf(notice, PORT_ERROR_SIZE,
 		"its steering program was removed from the interface; %s%s",
 		result < 0 ? "attaching it again: " : "it is attached again",
 		result < 0 ? strerror(-result) : "");
+}
+
+bool on_interface_is_renamed(const struct port *port, char name[static INTERFACE_NAME_SIZE])
+{
+	return if_indextoname((unsigned)port->interface_index, name) &&
+	       strcmp(name, port->kernel_interface) != 0;
 }
 
 bool on_interface_is_missing(const struct port *port)

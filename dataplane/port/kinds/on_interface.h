@@ -19,8 +19,10 @@ void on_interface_find_limit(struct port *port, bool (*holds)(const struct port 
 // `is_unbound` tells if the kernel has unbound a socket, and may be nullptr. The kernel does so for
 // good when the interface leaves the network namespace, even if that returns with the same index.
 struct port_fault on_interface_fault(const struct port *port, bool (*is_unbound)(int socket));
-// Writes a notice if the steering program was missing. `result`: as of steer_attach.
-void on_interface_tell_attached(int result, char notice[static PORT_ERROR_SIZE]);
+// Takes the result of attaching an open port's steering program, in case it was removed.
+void on_interface_tell_attached(struct port *port, int result, char notice[static PORT_ERROR_SIZE]);
+// Returns true, and the new name, if the port's interface has been renamed since the opening.
+bool on_interface_is_renamed(const struct port *port, char name[static INTERFACE_NAME_SIZE]);
 
 // Operations of kind.h.
 bool on_interface_is_missing(const struct port *port);

@@ -74,12 +74,14 @@ static int go_on_without(const struct dataplane *dataplane, struct port *port, i
 	const bool is_missing = port->kind->is_missing(port);
 	const bool had_tap = !port->has_kernel && lasting_inherited() &&
 			     interface_index(port->kernel_interface) > 0;
-	if (!is_missing && !had_tap && result != -EHOSTDOWN)
+	const bool resumes = dataplane->resumes && port->kind->on_interface && !port->refused;
+	if (!is_missing && !had_tap && !resumes && result != -EHOSTDOWN)
 		return result;
 	if (is_missing && port->kind->on_bus)
 		port_fail(
 			error, port, result, "this machine has no such PCI device (\"lspci -D\")");
-	dataplane_say(LOG_WARNING, "%s. Serving without this port until its NIC is there", error);
+	dataplane_say(LOG_WARNING, "%s. Serving without this port%s", error,
+		is_missing || !resumes ? " until its NIC is there" : "");
 	error[0] = '\0';
 	port_close(port);
 	port->away = true;
@@ -173,8 +175,10 @@ int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SI
 		const uint8_t unknown[6] = {2, 0xb1, 0, 0, 0, (uint8_t)p};
 		if (port->away)
 			memcpy(port->mac, unknown, sizeof(unknown));
-		if (port->away && port->kind->on_interface)
-			port->queues = 1; // buffers_make adds more if they fit
+		if (port->away && port->kind->on_interface) { // buffers_make adds more if that fits
+			port->queues = 1;
+			port->mtu = RTE_ETHER_MTU;
+		}
 		port->pooled_queues = port->queues;
 	}
 	const struct steering_relay relay = ports_steering(dataplane);

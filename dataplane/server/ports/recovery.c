@@ -275,6 +275,8 @@ static bool end_attempt(struct dataplane *dataplane, uint64_t now_ms)
 	pthread_join(recovery->thread, nullptr);
 	if (recovery->result == -ENOBUFS)
 		outcome = LIFE_UNFIT;
+	else if (recovery->result == -EBUSY && port->kind->on_interface)
+		outcome = LIFE_BLOCKED;
 	else if (recovery->result != 0 && port->has_kernel &&
 		 interface_has_carrier(port->kernel_interface))
 		outcome = LIFE_REFUSED;

@@ -119,7 +119,7 @@ def _():
     with machine(far_mtu=9000) as one:
         one.configure()
         said = one.start()
-        for words in "the driver refuses XDP", "falling back to af_packet:eth0", "serving UDP port":
+        for words in "the driver refuses XDP: veth: Peer MTU is too large", "falling back to af_packet:eth0", "serving UDP port":
             assert words in said, said
 
 

@@ -165,7 +165,43 @@ def removed():
     expect("Allocate", lab.client().allocate().code, 0)
 
 
+def shows_program(interface):
+    command = f"ip link show {interface}" if lab.LAB_PORT == "af_xdp" else f"tc filter show dev {interface} ingress"
+    return any(word in lab.run_in("relay", *command.split()).stdout for word in ("prog/xdp", "blindrelay"))
+
+
+def rename(old, new):
+    ip("relay", "link", "set", old, "down")
+    ip("relay", "link", "set", old, "name", new, "up")
+
+
+@check("a renamed interface loses the steering program, and its port opens when the name is back", coturn="has no ports")
+def renamed():
+    rename("r1", "wan")
+    lab.wait_for(lambda: warns() and not shows_program("wan"), 15, lab.status)
+    rename("wan", "r1")
+    lab.wait_for(lambda: not warns() and shows_program("r1"), 15, lab.status)
+
+
 if lab.LAB_PORT == "af_xdp":
+    @check("a foreign program takes one port away until it is removed, also over a crash", coturn="has none")
+    def foreign():
+        program = pathlib.Path(lab.LAB_DIR, "foreign.o")
+        subprocess.run(["clang-22", "-target", "bpf", "-O2", "-c", "-x", "c", "-o", program, "-"], text=True, check=True,
+                       input='__attribute__((section("xdp"))) int pass(void *frame) { return 2; }')
+        start = "lab_spawn dataplane relay $LAB_BIN/relay-dataplane -c $LAB_CONFIG --last-good $LAB_DIR/last-good"
+        lab.shell(f"lab_stop dataplane TERM; {start}")
+        lab.wait_for(lambda: os.path.exists(f"{lab.LAB_DIR}/last-good") and lab.status()["state"] == "serving", 15, lab.status)
+        ip("relay", "-force", "link", "set", "r1", "xdp", "obj", program, "sec", "xdp")
+        logged("another program has replaced its steering program", 1)
+        lab.wait_for(warns, 15, lab.status)
+        lab.shell(f"lab_stop dataplane KILL; {start}")
+        logged('the program "pass" is attached to the interface', 1)
+        lab.wait_for(lambda: lab.status()["state"] == "serving" and warns(), 15, lab.status)
+        expect("Allocate by the other port", lab.client().allocate().code, 0)
+        ip("relay", "link", "set", "r1", "xdp", "off")
+        lab.wait_for(lambda: not warns(), 15, lab.status)
+
     @check("an interface opens after a stay in another namespace, and one with too many queues is left out", coturn="has none")
     def elsewhere():
         log = pathlib.Path(lab.LAB_DIR, "dataplane.log")

@@ -205,6 +205,15 @@ static void attempts_slow_down_and_spare_an_interface(void **)
 	}
 }
 
+static void a_foreign_program_is_looked_for_each_second(void **)
+{
+	begin(1, (unsigned[]){XDP});
+	nics->outcome = LIFE_BLOCKED;
+	report(0, LIFE_BROKEN);
+	run(MINUTE_MS);
+	assert_int_equal(next_gap(nics), LIFE_PAUSE_MS);
+}
+
 static void held_buffers_are_asked_for_each_second(void **)
 {
 	begin(1, (unsigned[]){XDP});
@@ -281,6 +290,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(all_kinds_return_after_random_faults),
 		cmocka_unit_test(attempts_slow_down_and_spare_an_interface),
+		cmocka_unit_test(a_foreign_program_is_looked_for_each_second),
 		cmocka_unit_test(held_buffers_are_asked_for_each_second),
 		cmocka_unit_test(a_port_that_stalls_again_is_left_alone_for_a_while),
 		cmocka_unit_test(blocking_drivers_take_turns_and_an_interface_goes_first),
