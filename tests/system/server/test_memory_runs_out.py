@@ -272,7 +272,7 @@ def peer_reached():
 @check("dataplane: an interface that was made again")
 def _():
     dataplane, log = restart("dataplane"), pathlib.Path(lab.LAB_DIR, "dataplane.log")
-    for left in 0, 18, 35, 50:  # of about 60; at 18 DPDK does not find the device that it has just made
+    for left in 0, 9, 18, 24:  # of about 27; at 18 DPDK does not find the device that it has just made
         lab.run_in("relay", "ip", "link", "del", "r1")
         lab.wait_for(lambda: "its interface was deleted" in log.read_text().splitlines()[-1], what="a word about it")
         dataplane.at(left)

@@ -5,6 +5,7 @@
 // wrap: read
 // wrap: write
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/relay_ports.h"
 #include "dataplane/table/spread_ports.h"
 #include "dataplane/table/tsc.h"
 #include "dataplane/worker/handoff.h"
@@ -70,9 +71,11 @@ static int open_worker(void **state)
 {
 	(void)state;
 	static const struct node_addresses addresses;
+	static struct relay_ports relay_ports;
 	int pair[2];
 	worker = (struct worker){.pool = worker.pool,
 		.addresses = &addresses,
+		.relay_ports = &relay_ports,
 		.machine = machine_create(NULL, NULL)};
 	calls = 0;
 	worker.machine->port_count = 1;
