@@ -259,18 +259,15 @@ def _():
         with nothing_reopens():
             set_mtu(1700)
         expect_arrival(peer, 1650)
-    second = begin_call(peer)
-    restarts("lab_in peer ip link set p0 mtu 3000; lab_in relay ip link set r1 mtu 3000")
-    expect_arrival(peer, 2900)
-    with Stream(*second):
+    restarts("lab_in relay ip link set r0 mtu 3000")
+    set_mtu(1500, ("relay", "r0"))
+    with Stream(*steady):
         if XDP:  # it has the larger buffers already
             with nothing_reopens():
-                set_mtu(3000, ("relay", "r0"))
+                set_mtu(3000)
         else:
-            reopens("lab_in relay ip link set r0 mtu 3000")
-    set_mtu(1500, ("relay", "r0"))
-    with Stream(*steady) as stream:
-        lab.wait_for(lambda: stream.packets > 100 or stream.failure, 15, "the first port's call")
+            reopens("lab_in peer ip link set p0 mtu 3000; lab_in relay ip link set r1 mtu 3000")
+        expect_arrival(peer, 2900)
     is_wiped()
     expect("warnings", mtu_warnings(), [])
     if LONG:
