@@ -63,15 +63,27 @@ def started(name, given=None, user=0, outer_filter=None, change=lambda text: tex
 
 def confined(name, given=None, user=0):
     kept = KEPT[name] if given is None else KEPT[name] & given
+
+    def fault(thread):
+        try:
+            status = dict(re.findall(r"(\w+):\t(.*)", (thread / "status").read_text()))
+        except (FileNotFoundError, ProcessLookupError):
+            return None  # the thread has ended
+        bits = sum(1 << NUMBERS[one] for one in (kept if int(thread.name) == daemon.pid else kept & {"ipc_lock"}))
+        wanted = {"CapEff": bits, "CapPrm": bits, "CapInh": 0, "CapAmb": 0, "NoNewPrivs": 1, "Seccomp": 2}
+        if given is None or "setpcap" in given:
+            wanted["CapBnd"] = 0
+        seen = {key: int(status[key], 16) for key in wanted}
+        return seen != wanted and f"{name}, thread {status['Name']} to have {wanted} instead of {seen}"
+
     with started(name, given, user) as (daemon, ready):
         assert ready, daemon.stderr.read()
         for thread in pathlib.Path(f"/proc/{daemon.pid}/task").iterdir():
-            status = dict(re.findall(r"(\w+):\t(.*)", (thread / "status").read_text()))
-            bits = sum(1 << NUMBERS[one] for one in (kept if int(thread.name) == daemon.pid else kept & {"ipc_lock"}))
-            wanted = {"CapEff": bits, "CapPrm": bits, "CapInh": 0, "CapAmb": 0, "NoNewPrivs": 1, "Seccomp": 2}
-            if given is None or "setpcap" in given:
-                wanted["CapBnd"] = 0
-            expect(f"{name}, thread {status['Name']}", {key: int(status[key], 16) for key in wanted}, wanted)
+            # The control plane reads the firewall and lists sockets on short-lived threads, which inherit its capabilities.
+            if name == "controlplane" and int(thread.name) != daemon.pid:
+                wait_for(lambda thread=thread: not fault(thread), 10, lambda thread=thread: fault(thread))
+            else:
+                assert not fault(thread), fault(thread)
         daemon.terminate()
         expect(daemon.communicate(timeout=60)[1], daemon.returncode, 0)
 
