@@ -267,6 +267,11 @@ def _():
         expect("notes of a watch that has an allocation", informed.events(event="note", reason="blocked"), [])
 
 
+def lost_at_ring():
+    found = re.search(r"front_ring_full +([\d,]+)", lab.relayctl("stats").stdout)
+    return int(found[1].replace(",", "")) if found else 0
+
+
 @check("the drops and closes of relay-front have their reasons, and those of other users do not show")
 def _():
     calls = {way: Call(user("karl", way)) for way in ("tcp", "tls")}
@@ -286,14 +291,17 @@ def _():
 
         def burst():  # each of these empty messages takes 64 bytes of the ring to the worker
             calls["tcp"].client.sock.send_bytes(b"\x40\x01\x00\x00" * 65536)
-            return watch.events(event="drop", reason="to_worker", transport="tcp")
+            return lost_at_ring() > before
         with other.client.sock.lock, calls["tls"].client.sock.lock:  # they do not read
             wait_for(flood, 20, watch.text)
             for call in other, calls["tls"]:
                 call.client.close()
         watch.wait(event="end", reason="closed_too_big", allocation=3)
         watch.wait(event="end", reason="closed_malformed", allocation=4)
+        before = lost_at_ring()
         wait_for(burst, 20, watch.text)
+        # The report needs room in that ring too, so it comes when the front has read the bursts.
+        wait_for(lambda: watch.events(event="drop", reason="to_worker", transport="tcp"), 60, watch.text)
         expect("slow readers", sorted({one["transport"] for one in watch.events(reason="slow_reader")}), ["tls"])
 
 
