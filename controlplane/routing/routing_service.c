@@ -239,7 +239,7 @@ static void warn_of_port(
 			name);
 	else
 		status_warn_priority(warnings, priority,
-			"interface %s is down or gone: see \"ip link\", and bring it up "
+			"interface %s is down or gone: if \"ip link\" shows it, bring it up "
 			"with \"ip link set %s up\"",
 			name, SHELL_WORD(name));
 }

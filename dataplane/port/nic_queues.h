@@ -7,7 +7,7 @@
 
 #include "lib/net/interface_verdict.h"
 
-// Reads what an earlier dataplane has left in `folder`. Call it first.
+// Reads what the previous process has left in `folder`. Call it first.
 void nic_queues_begin(const char *folder);
 
 // Makes the interface receive on `wanted` queues, or as near to that as its driver allows. Also
@@ -33,7 +33,7 @@ uint32_t nic_queues_keep_mtu(const char *name);
 // once: a negative errno, or how many interrupts another program has moved. Otherwise returns 0.
 int nic_queues_keep_interrupts(const char *name, const unsigned *cpus, unsigned queues);
 
-// Restores the NICs that an earlier dataplane has left, and that are no ports any more.
+// Restores the NICs that the previous process has left, and that are no ports any more.
 void nic_queues_restore_unused(void);
 // Restores all NICs. Call it after their ports are closed.
 void nic_queues_restore_all(void);
