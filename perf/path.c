@@ -11,7 +11,6 @@
 // wrap: leases_burst_find
 // wrap: leases_burst_read
 #include "dataplane/stage/pipeline.h"
-#include "dataplane/table/ciphers.h"
 #include "dataplane/table/meters.h"
 #include "lib/wire/headers_plain.h"
 #include "lib/wire/stun.h"
@@ -58,7 +57,6 @@ struct subject {
 	enum look_up look_up;
 	unsigned way; // an enum world_way, unless mixed
 	bool mixed;
-	bool crc_alone;              // only the CRC of each FINGERPRINT is timed
 	struct mapping_world *world; // NULL: that of the run
 	struct meter_limits *limits; // NULL: none
 	unsigned bursts;
@@ -73,24 +71,13 @@ struct run {
 	uint64_t random;
 };
 
-static void crc_all(struct rte_mbuf **mbufs)
-{
-	for (; finished < BURST_MAX; finished++)
-		cipher_crc(cipher_of(0),
-			rte_pktmbuf_mtod_offset(mbufs[finished], uint8_t *, HEADERS_PLAIN_IPV4),
-			mbufs[finished]->pkt_len - HEADERS_PLAIN_IPV4 - STUN_FINGERPRINT_LENGTH);
-}
-
 static void time_burst(struct run *run, struct subject *subject, struct rte_mbuf **mbufs)
 {
 	struct worker *worker = run->world->workers[0];
 	finished = 0;
 	memset(worker->stats.stage, 0, sizeof(worker->stats.stage));
 	const uint64_t start = rte_rdtsc_precise();
-	if (subject->crc_alone)
-		crc_all(mbufs);
-	else
-		pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
+	pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
 	const uint64_t end = rte_rdtsc_precise();
 	if (finished != BURST_MAX)
 		lost("lost");
@@ -254,7 +241,6 @@ static void run_indications(struct run *run, unsigned repeats)
 	static const unsigned sizes[] = {172, 1200};
 	struct rte_mempool *pool = run->mbufs[0][0]->pool;
 	struct mapping_world *channels = run->world, permissions, hairpins;
-	(void)ciphers_open(1);
 	world_open_kind(&permissions, WORLD_PERMISSIONS, 1, channels->mappings, pool);
 	world_open_kind(&hairpins, WORLD_HAIRPINS, 1, channels->mappings, pool);
 	warm_up(&permissions, pool, WORLD_PEER_TO_CLIENT, WORLD_SEND);
@@ -267,7 +253,6 @@ static void run_indications(struct run *run, unsigned repeats)
 			{.name = "fingerprint",
 				.world = &permissions,
 				.way = WORLD_SEND_FINGERPRINT},
-			{.name = "crc", .way = WORLD_SEND_FINGERPRINT, .crc_alone = true},
 			{.name = "data", .world = &permissions, .way = WORLD_PEER_TO_CLIENT},
 			{.name = "hairpin", .world = &hairpins, .way = WORLD_CLIENT_TO_PEER},
 		};

@@ -9,12 +9,11 @@
 
 // In flow_packet.marks. Most packets have none.
 enum {
-	FLOW_FINGERPRINT = 1, // it ends in a FINGERPRINT that is not verified yet
-	FLOW_JUDGE = 2,       // its receiver is near a bandwidth limit
-	FLOW_LEAVE = 4,       // it must take the general path
-	FLOW_PARTIAL = 8,     // its UDP checksum covers only the pseudo-header
-	FLOW_ABSENT = 16,     // it has none
-	FLOW_LARGE_IPV6 = 32, // it came by IPv6, with more than FLOW_ALWAYS_WHOLE bytes
+	FLOW_JUDGE = 1,       // its receiver is near a bandwidth limit
+	FLOW_LEAVE = 2,       // it must take the general path
+	FLOW_PARTIAL = 4,     // its UDP checksum covers only the pseudo-header
+	FLOW_ABSENT = 8,      // it has none
+	FLOW_LARGE_IPV6 = 16, // it came by IPv6, with more than FLOW_ALWAYS_WHOLE bytes
 };
 
 // Up to so many application bytes, no rule of header_fields.h sets DF or fragments a packet. A Data

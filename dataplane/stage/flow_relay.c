@@ -3,7 +3,6 @@
 // main loop tells them apart, because it would be mispredicted for every other packet.
 #include "dataplane/stage/flow_relay.h"
 
-#include "dataplane/stage/fingerprints.h"
 #include "dataplane/stage/flow_rewrite.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/table/cached_channels.h"
@@ -104,22 +103,15 @@ static __attribute__((noinline)) bool relay_judged(struct pass *pass, unsigned n
 	return false;
 }
 
-// Compares the peers of the Send indications. Only a client's FINGERPRINT is worth its CRC.
-static void check_sends(struct pass *pass, struct fingerprints *fingerprints)
+// Compares the peers of the Send indications.
+static void check_sends(struct pass *pass)
 {
 	const struct flow_cache *cache = &pass->burst.worker->mappings->flows;
 	struct flow_packets *flows = &pass->flows;
 	for (uint64_t left = flows->sends; left != 0; left &= left - 1) {
 		const unsigned n = (unsigned)__builtin_ctzll(left);
-		const struct flow_entry *flow = flows->search.line[n];
-		struct flow_packet *p = &flows->search.packet[n];
-		const uint8_t *message = pass_frame(pass, p->at) + pass->plain_offset[p->at];
-		if (!flow_has_key(flow, &flows->search.packet[n].key) ||
-			!flow_names_peer(cache, flow, flows->peer[n]))
-			p->marks = (uint8_t)((p->marks & ~FLOW_FINGERPRINT) | FLOW_LEAVE);
-		else if (p->marks & FLOW_FINGERPRINT)
-			fingerprints_add(fingerprints, message,
-				headers_number(message - 4) - (unsigned)HEADERS_UDP_LENGTH);
+		if (!flow_names_peer(cache, flows->search.line[n], flows->peer[n]))
+			flows->search.packet[n].marks |= FLOW_LEAVE;
 	}
 }
 
@@ -187,20 +179,15 @@ static inline __attribute__((always_inline)) void relay_all(
 	const struct worker *worker = pass->burst.worker;
 	const struct flow_cache *cache = &worker->mappings->flows;
 	struct flow_packets *flows = &pass->flows;
-	struct fingerprints fingerprints;
-	fingerprints.count = fingerprints.checked = 0;
 	if (flows->sends != 0)
-		check_sends(pass, &fingerprints);
+		check_sends(pass);
 	check_pairs(pass, metered);
 	const size_t count = flows->search.count;
 	for (size_t n = 0; n < count; n++) {
 		const struct flow_packet *p = &flows->search.packet[n];
 		const struct flow_entry *flow = flows->search.line[n];
 		const unsigned slot = flow_slot(flow);
-		if (__builtin_expect(p->marks & (FLOW_FINGERPRINT | FLOW_LEAVE), 0) &&
-			((p->marks & FLOW_FINGERPRINT &&
-				 !fingerprints_check_next(&fingerprints, cipher_of(worker->id))) ||
-				p->marks & FLOW_LEAVE))
+		if (__builtin_expect(p->marks & FLOW_LEAVE, 0))
 			goto general;
 		if (__builtin_expect(!flow_has_key(flow, &p->key) ||
 					     !is_in_time(pass, flow, cache->generation),

@@ -234,8 +234,7 @@ static inline __attribute__((always_inline)) bool rewrite_fast(
 	struct pass *pass, const struct flow_packet *p, const struct flow_entry *flow)
 {
 	const uint32_t indication = (uint32_t)FLOW_INDICATION << FLOW_FRAMING_SHIFT;
-	const uint32_t unusual =
-		(flow->owner & (indication | FLOW_IPV6)) | (p->marks & ~(unsigned)FLOW_FINGERPRINT);
+	const uint32_t unusual = (flow->owner & (indication | FLOW_IPV6)) | p->marks;
 	if (__builtin_expect(unusual == 0, 1))
 		return rewrite_plain(pass, p, flow, &p->first, NET_IPV4) != NULL;
 	if (unusual == FLOW_IPV6 && p->length <= FLOW_ALWAYS_WHOLE)

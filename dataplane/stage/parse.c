@@ -184,7 +184,8 @@ static __attribute__((noinline)) bool tell_send(struct pass *pass, const struct 
 	memcpy(flows->peer[n], send.peer, sizeof(send.peer));
 	p->data = message + send.offset;
 	p->length = (uint16_t)send.length;
-	p->marks |= send.unchecked ? FLOW_FINGERPRINT : 0;
+	// Without a UDP checksum, only the FINGERPRINT shows damage. The general path verifies it.
+	p->marks |= send.unchecked && p->marks & FLOW_ABSENT ? FLOW_LEAVE : 0;
 	p->at = (uint8_t)at;
 	p->direction = API_TO_PEER;
 	flows->sends |= 1ull << n;

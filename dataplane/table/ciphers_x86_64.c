@@ -3,7 +3,6 @@
 // made. The copies stay until the process ends.
 #include "dataplane/table/ciphers.h"
 
-#include "dataplane/table/crc_avx2.h"
 #include "lib/host/library_copy.h"
 
 struct cipher ciphers[WORKERS_MAX];
@@ -29,14 +28,6 @@ static aes_gcm_enc_dec_t moved(aes_gcm_enc_dec_t function, uintptr_t distance)
 	return (aes_gcm_enc_dec_t)((uintptr_t)function + distance);
 }
 
-static crc32_fn_t fastest_crc(uintptr_t distance)
-{
-	if (__builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx2") &&
-		!__builtin_cpu_supports("avx512f"))
-		return crc_avx2;
-	return (crc32_fn_t)((uintptr_t)library->crc32_ethernet_fcs + distance);
-}
-
 bool ciphers_open(unsigned workers)
 {
 	if (library == NULL)
@@ -51,7 +42,7 @@ bool ciphers_open(unsigned workers)
 			writes && w > 0 ? library_copy((const void *)library->gcm256_enc) : 0;
 		ciphers[w].encrypt = moved(library->gcm256_enc, distance);
 		ciphers[w].decrypt = moved(library->gcm256_dec, distance);
-		ciphers[w].crc = fastest_crc(distance);
+		ciphers[w].crc = (crc32_fn_t)((uintptr_t)library->crc32_ethernet_fcs + distance);
 	}
 	return true;
 }

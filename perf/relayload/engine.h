@@ -43,8 +43,7 @@ struct engine_plan {
 	long expiry;          // of REST credentials, in seconds since 1970
 	unsigned tenants;     // that share the calls; tN has the secret SECRET-N. 0: none
 	struct mix mix;
-	bool only_uploads; // all packets are video from clients, at the rate of the whole calls
-	bool tagged[2];    // the frames of IPv4 and of IPv6 have a VLAN tag
+	bool tagged[2]; // the frames of IPv4 and of IPv6 have a VLAN tag
 	unsigned engines;
 	unsigned setup_rate;   // calls/s, of all engines together
 	unsigned call_seconds; // in a trial, a call is replaced after so long

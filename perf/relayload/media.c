@@ -63,12 +63,6 @@ void media_send_probe(struct engine *engine, unsigned end)
 	send_stamped(engine, end, (struct stamp){.probe = true, .length = sizeof(struct stamp)});
 }
 
-static bool is_upload(const struct engine *engine, unsigned end, unsigned packet)
-{
-	return end_is_client(engine, end) &&
-	       mix_size(engine->calls[end / 2].kind.firefox[end % 2], packet) >= MIX_VIDEO_MIN;
-}
-
 static uint64_t *awaited_word(const struct engine *engine, uint64_t number)
 {
 	return &engine->awaited[number % AWAITED_BITS / 64];
@@ -83,8 +77,7 @@ void media_send(struct engine *engine, uint64_t now)
 		const uint64_t random = draw(engine);
 		end = (unsigned)((random >> 32) * 2 * engine->wanted >> 32);
 		packet = (unsigned)(random >> 16 & 0xFFFF) % MIX_RATE_MAX;
-	} while (packet >= engine->rates[end] ||
-		 (engine->plan->only_uploads && !is_upload(engine, end, packet)));
+	} while (packet >= engine->rates[end]);
 	struct call *call = &engine->calls[end / 2];
 	const uint16_t length = mix_size(call->kind.firefox[end % 2], packet);
 	call->in_flight++;

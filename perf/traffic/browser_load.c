@@ -7,7 +7,6 @@
 // PAIRED percent of the calls are between two clients. The calls share one or two uplinks.
 // Each line of input, "CALLS SECONDS", runs so many calls at their true rate and prints a line of
 // JSON. generator/call_ends.h has the addresses.
-// With UPLOADS=firefox or chromium, all packets are that browser's video to peers, over IPv4.
 #include "lib/net/address_text.h"
 #include "perf/generator/af_xdp_port.h"
 #include "perf/generator/call_ends.h"
@@ -182,11 +181,6 @@ int main(int argc, char **argv)
 			NULL);
 	if (sodium_init() < 0)
 		fail("libsodium does not start", NULL);
-	const char *browser = getenv("UPLOADS");
-	plan.only_uploads = browser != NULL;
-	if (plan.only_uploads)
-		plan.mix = (struct mix){
-			.video = 100, .indications = strcmp(browser, "firefox") == 0 ? 100 : 0};
 	plan.secret = argv[4];
 	wire.pool = af_xdp_begin(0);
 	for (int i = 7; i < argc; i += 2)

@@ -269,7 +269,9 @@ static void change_something(void)
 
 // ---- packets ----
 
-static size_t write_send(uint8_t *message, unsigned client, const uint8_t *data, unsigned size)
+// `may_be_wrong`: its FINGERPRINT. The cache skips that in a packet with a UDP checksum.
+static size_t write_send(
+	uint8_t *message, unsigned client, const uint8_t *data, unsigned size, bool may_be_wrong)
 {
 	struct net_endpoint peer = draw_peer(client);
 	if (below(2))
@@ -282,7 +284,7 @@ static size_t write_send(uint8_t *message, unsigned client, const uint8_t *data,
 	if (has_fingerprint)
 		stun_add_fingerprint(&b);
 	const size_t length = (size_t)stun_finish(&b);
-	message[length - 1] ^= has_fingerprint && below(20) == 0;
+	message[length - 1] ^= has_fingerprint && may_be_wrong && below(2);
 	return length;
 }
 
@@ -307,7 +309,8 @@ static struct rte_mbuf *draw_frame(unsigned client, bool from_client, bool by_fr
 		f.payload = data;
 		f.length = (uint16_t)size;
 	} else if (below(2)) {
-		f.length = (uint16_t)write_send(message, client, data, size);
+		f.length = (uint16_t)write_send(
+			message, client, data, size, f.checksum == FRAME_ABSENT);
 	} else {
 		channel_data_write_header(
 			message, (uint16_t)(0x4000 + 0x400 * below(CHANNELS)), (uint16_t)size);

@@ -84,6 +84,40 @@ static void assert_goes_to(unsigned frame, const char *address, uint16_t port)
 	assert_endpoint(&s.destination, &to);
 }
 
+// Tells if Alice's Send indication with a FINGERPRINT reaches a peer.
+static bool passes(bool is_right, enum frame_checksum checksum)
+{
+	uint8_t message[200];
+	const struct api_allocation_install a = allocation_for(0, ALICE);
+	const struct net_endpoint peer = endpoint(world_peer[0], PEER_PORT);
+	struct stun_builder b =
+		stun_begin(message, sizeof(message), STUN_SEND, STUN_INDICATION, data);
+	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &peer);
+	stun_add(&b, STUN_DATA_ATTRIBUTE, data, 100);
+	stun_add_fingerprint(&b);
+	message[b.length - 1] ^= !is_right;
+	world_clear();
+	run_on(0, frame_make(&(struct frame){.source = a.client,
+			  .destination = a.server,
+			  .payload = message,
+			  .length = (uint16_t)stun_finish(&b),
+			  .checksum = checksum}));
+	return world.frame_count == 1;
+}
+
+static void an_entry_and_a_udp_checksum_replace_the_fingerprint(void **state)
+{
+	(void)state;
+	assert_int_equal(install_channel(0, ALICE, CHANNEL + 1, world_peer[0], PEER_PORT), 0);
+	assert_false(passes(false, FRAME_WHOLE));
+	assert_true(passes(true, FRAME_WHOLE));
+	assert_true(passes(false, FRAME_WHOLE));
+	assert_false(passes(false, FRAME_ABSENT));
+	assert_true(passes(true, FRAME_ABSENT));
+	assert_true(passes(false, FRAME_WRONG));
+	assert_int_equal(seen_at(0).checksum, SEEN_WRONG);
+}
+
 static void no_packet_of_a_call_changes_worker(void **state)
 {
 	(void)state;
@@ -300,6 +334,7 @@ int main(void)
 	static unsigned many_allocations = 64;
 	const struct CMUnitTest tests[] = {
 		WITH_A_CALL(no_packet_of_a_call_changes_worker),
+		WITH_A_CALL(an_entry_and_a_udp_checksum_replace_the_fingerprint),
 		WITH_A_CALL(entries_end_with_their_allocation),
 		WITH_A_CALL(the_receivers_address_is_wiped_within_a_second),
 		WITH_A_CALL(a_client_that_names_many_ports_takes_few_entries),

@@ -63,20 +63,22 @@ static uint16_t send_make(struct packet *p, uint8_t message[static 2 * SIZE])
 	struct stun_builder b =
 		stun_begin(message, (size_t)2 * SIZE, STUN_SEND, STUN_INDICATION, transaction);
 	struct net_endpoint peer = p->from->peer;
-	const bool peer_first = draw(4), fingerprint = draw(2);
+	const bool peer_first = draw(4), fingerprint = draw(2), is_unusual = draw(10) == 0;
 	p->due = draw(10);
-	peer.address.bytes[3] ^= p->due || fingerprint ? 0 : 0x40; // no permission
+	// Only the general path verifies a FINGERPRINT, and it takes the packets of unusual forms.
+	const bool is_damaged = !p->due && fingerprint && is_unusual;
+	peer.address.bytes[3] ^= p->due || is_damaged ? 0 : 0x40; // no permission
 	if (peer_first)
 		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &peer);
 	stun_add(&b, STUN_DATA_ATTRIBUTE, p->data, p->length);
 	randombytes_buf(message + b.length - (-p->length & 3), -p->length & 3);
 	if (!peer_first)
 		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &peer);
-	if (draw(10) == 0)
+	if (is_unusual)
 		stun_add(&b, STUN_SOFTWARE, "other", 5);
 	if (fingerprint) {
 		stun_add_fingerprint(&b);
-		message[b.length - 1] ^= !p->due;
+		message[b.length - 1] ^= is_damaged;
 	}
 	return (uint16_t)stun_finish(&b);
 }
