@@ -180,6 +180,10 @@ unsigned scrub_sweep(
 {
 	struct rte_mbuf *const *buffers = scrub_of(pool)->buffers;
 	unsigned wiped = 0;
+	if ((sweep->transmit_ports | sweep->receive_ports) == 0) {
+		sweep->left -= RTE_MIN(sweep->left, looks);
+		return 0;
+	}
 	for (; sweep->left > 0 && looks > 0 && wiped < most; looks--) {
 		if (!ring_wipe_has_room(&sweep->wipe, buffers[0]))
 			break;

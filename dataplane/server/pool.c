@@ -2,6 +2,7 @@
 // See pool.h.
 #include "dataplane/server/pool.h"
 
+#include "dataplane/port/buffer.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/stage/burst.h"
 
@@ -25,6 +26,13 @@ static int attach_store(struct rte_mempool *pool, unsigned flags)
 	if (result != 0)
 		rte_mempool_free(store);
 	return result;
+}
+
+static void begin_buffer(struct rte_mempool *pool, void *context, void *mbuf, unsigned index)
+{
+	rte_pktmbuf_init(pool, context, mbuf, index);
+	if (!scrub_is_attached(pool))
+		buffer_mark_clean(mbuf);
 }
 
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out)
@@ -57,7 +65,7 @@ int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempoo
 		rte_mempool_free(pool);
 		return result;
 	}
-	rte_mempool_obj_iter(pool, rte_pktmbuf_init, NULL);
+	rte_mempool_obj_iter(pool, begin_buffer, NULL);
 	*out = pool;
 	return 0;
 }

@@ -108,6 +108,7 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 			scrub_note_sent(transmit->mbufs, count, worker->id, port);
 			sent = send_burst(transmit, count);
 			nic_stall_note(transmit->device, transmit->queue, sent);
+			transmit->lately += sent;
 		} else if (transmit->xdp) {
 			scrub_lend_begin(port, transmit->mbufs, count);
 			sent = send_burst(transmit, count);

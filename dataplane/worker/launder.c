@@ -50,6 +50,12 @@ static void reclaim(struct worker *worker)
 		rte_mempool_cache_flush(cache, store);
 }
 
+// Returns how many buffers the walk and the sweep each look at in an interval.
+static unsigned looks(const struct worker *worker)
+{
+	return RTE_MAX(worker->pool->size / LAUNDER_INTERVALS, LAUNDER_LOOKS + 0u);
+}
+
 // Returns how many buffers it has wiped.
 static unsigned pool_batch(struct worker *worker, struct launder *launder)
 {
@@ -60,11 +66,11 @@ static unsigned pool_batch(struct worker *worker, struct launder *launder)
 		launder->left = 0;
 		return 0;
 	}
-	for (unsigned i = 0; i < count; i++) {
-		if (store == worker->pool)
-			buffer_wipe(mbufs[i]);
-		wiped += store == worker->pool || scrub_finish(mbufs[i]);
-	}
+	for (unsigned i = 0; i < count; i++)
+		rte_prefetch1(
+			RTE_PTR_ADD(mbufs[i], store == worker->pool ? 0 : RTE_CACHE_LINE_MIN_SIZE));
+	for (unsigned i = 0; i < count; i++)
+		wiped += store == worker->pool ? buffer_finish(mbufs[i]) : scrub_finish(mbufs[i]);
 	rte_mempool_generic_put(store, mbufs, count, NULL);
 	launder->left -= count;
 	return wiped;
@@ -74,7 +80,7 @@ static unsigned pool_batch(struct worker *worker, struct launder *launder)
 static unsigned walk(struct worker *worker, struct launder *launder)
 {
 	unsigned wiped = 0;
-	for (unsigned seen = 0; seen < LAUNDER_LOOKS && launder->left && wiped < LAUNDER_BATCH / 2;
+	for (unsigned seen = 0; seen < looks(worker) && launder->left && wiped < LAUNDER_BATCH / 2;
 		seen += LAUNDER_BATCH)
 		wiped += pool_batch(worker, launder);
 	return wiped;
@@ -110,18 +116,29 @@ static void forget_saved(struct launder *launder, uint64_t now, unsigned active)
 	sweep->wiped_ports = launder->waited = 0;
 }
 
+// Tells if a transmit ring has turned over in the last few intervals, so that no buffer rests in
+// it.
+static bool turns_over(struct machine_transmit *transmit)
+{
+	transmit->lately -= transmit->lately / LAUNDER_LATELY;
+	return transmit->lately >= LAUNDER_TURNS_OVER;
+}
+
 // Returns how many buffers it has wiped. The receive rings of `active` ports may hold new packets.
 static unsigned sweep(struct worker *worker, struct launder *launder, unsigned active)
 {
-	const struct worker_machine *machine = worker->machine;
-	unsigned own = 0, zero_copy = 0;
-	for (uint16_t port = 0; port < machine->port_count; port++)
-		own |= (unsigned)machine->transmit[port].own << port;
+	struct worker_machine *machine = worker->machine;
+	unsigned own = 0, keeping = 0, zero_copy = 0;
+	for (uint16_t port = 0; port < machine->port_count; port++) {
+		struct machine_transmit *transmit = &machine->transmit[port];
+		own |= (unsigned)transmit->own << port;
+		keeping |= (unsigned)(transmit->keeps && !turns_over(transmit)) << port;
+	}
 	for (unsigned i = 0; i < machine->queue_count; i++)
 		zero_copy |= (unsigned)machine->queues[i].rate.zero_copy << machine->queues[i].port;
 	launder->sweep.zero_copy_ports = zero_copy;
 	launder->sweep.worker = worker->id;
-	launder->sweep.transmit_ports = own;
+	launder->sweep.transmit_ports = own & keeping;
 	launder->sweep.receive_ports = own & ~active;
 	// If the worker has lost its core since its last poll, any ring may hold new packets. Later
 	// rounds make up for the buffers that are passed now.
@@ -130,7 +147,7 @@ static unsigned sweep(struct worker *worker, struct launder *launder, unsigned a
 		launder->rounds_due = LAUNDER_ROUNDS;
 	}
 	const unsigned wiped =
-		scrub_sweep(worker->pool, &launder->sweep, LAUNDER_LOOKS, LAUNDER_BATCH);
+		scrub_sweep(worker->pool, &launder->sweep, looks(worker), LAUNDER_BATCH);
 	// A NIC reports a packet some tens of microseconds after it has written it.
 	launder->reported = tsc_now() + interval() / 2;
 	return wiped;
@@ -158,6 +175,8 @@ static void begin_round(struct worker *worker, struct launder *launder)
 	launder->left = rte_mempool_avail_count(worker->pool);
 	launder->sweep.left = scrub_is_attached(worker->pool) ? worker->pool->size : 0;
 	launder->packet_rings_due = true;
+	for (uint16_t port = 0; port < worker->machine->port_count; port++)
+		worker->machine->transmit[port].lately = 0;
 }
 
 void launder_step(struct worker *worker, uint64_t now)

@@ -16,9 +16,12 @@
 // period. So the sweep writes to a receive ring only after the queue's traffic has collapsed. The
 // worker restores a packet that the sweep has overwritten (port/ring_wipe.h).
 //
+// Workers may share a pool, and a sweep finds the worker's own buffers only by looking at all. So
+// it looks at none while the worker's rings turn over.
+//
 // Bounded: in each LAUNDER_INTERVAL_US, the walk and the sweep each look at LAUNDER_LOOKS buffers
-// and scrub about LAUNDER_BATCH. A walk takes 0.5 s at most for the 16256 buffers of two AF_XDP
-// ports. Worker's lcore.
+// and scrub about LAUNDER_BATCH. In a large pool they look at more, so that they need no more than
+// LAUNDER_INTERVALS for it. Worker's lcore.
 #pragma once
 
 #include "dataplane/port/scrub.h"
@@ -35,6 +38,10 @@ enum {
 	LAUNDER_INTERVAL_US = 1000,
 	LAUNDER_BATCH = 32,
 	LAUNDER_LOOKS = 512,
+	LAUNDER_INTERVALS = 200,
+	// A transmit ring turns over if it has sent twice its size in about so many intervals.
+	LAUNDER_LATELY = 16,
+	LAUNDER_TURNS_OVER = 2048,
 	LAUNDER_BUSY = 8192, // packets of a queue in a period: twice the largest receive ring
 	// A zero-copy AF_XDP queue cannot restore packets. It gets dirty buffers only from this
 	// rate on, at which scrubbing each buffer begins to cost capacity.

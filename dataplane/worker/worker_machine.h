@@ -67,6 +67,7 @@ struct machine_transmit {
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;
+	uint32_t lately; // packets sent by a PCI device; a sweep lets this decay (launder.h)
 	struct rte_mbuf *mbufs[BURST_MAX];
 };
 

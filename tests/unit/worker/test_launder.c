@@ -4,6 +4,8 @@
 //   Its cleanup frees every pointer there, as iavf's does in DPDK 22.11.
 // - The AF_XDP driver frees what it has sent at its next call.
 // wrap: rte_eth_tx_done_cleanup
+#define DPDK_ENV_MIB "512"
+
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/stage/burst.h"
@@ -20,7 +22,7 @@
 
 #include <cmocka.h>
 
-enum { BUFFERS = 4000, ROOM = 2176, RING = 1024, BATCH = 32, PACKETS = 1500, SIZE = 200 };
+enum { BUFFERS = 4000, ROOM = 2176, RING = 1024, BATCH = 32, PACKETS = 1500, SIZE = 60 };
 
 static struct worker_machine machine;
 static struct worker worker = {.machine = &machine};
@@ -65,7 +67,8 @@ int __wrap_rte_eth_tx_done_cleanup(uint16_t port, uint16_t queue, uint32_t most)
 
 static bool is_clean(const struct rte_mbuf *mbuf)
 {
-	return sodium_is_zero(mbuf->buf_addr, mbuf->buf_len);
+	static const uint8_t zeros[ROOM];
+	return memcmp(mbuf->buf_addr, zeros, mbuf->buf_len) == 0;
 }
 
 static void expect_clean(struct rte_mempool *pool, void *context, void *object, unsigned index)
@@ -95,19 +98,20 @@ static unsigned keep_silent(void)
 	return wakes;
 }
 
-static void send_and_pause(bool pci)
+static void send_packets(unsigned packets)
 {
-	static void *queues[1], *callbacks[1];
-	rte_eth_fp_ops[0].tx_pkt_burst = transmit;
-	rte_eth_fp_ops[0].txq = (struct rte_ethdev_qdata){queues, callbacks};
-	driver = (struct driver){0};
-	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = pci, .xdp = !pci};
-	for (unsigned i = 0; i < PACKETS; i++) {
+	while (packets--) {
 		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(worker.pool);
 		memset(rte_pktmbuf_append(mbuf, SIZE), 0xEE, SIZE);
 		worker_transmit(&worker, &mbuf, 1, 0);
 		machine_flush_port(&worker, 0);
 	}
+}
+
+static void send_and_pause(bool pci)
+{
+	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = pci, .xdp = !pci};
+	send_packets(PACKETS);
 	assert_int_equal(driver.sent, PACKETS);
 	keep_silent();
 	unsigned free_buffers = 0;
@@ -241,13 +245,59 @@ static void saved_words_are_kept_until_the_ring_has_turned(void **state)
 	assert_false(holds_old_bytes(wipe, sizeof(*wipe)));
 }
 
-static int make_pool(void **state)
+// ---- the pool of 32 workers with two NICs ----
+
+struct shape {
+	unsigned buffers;
+	uint16_t room;
+	unsigned flags;
+};
+
+// The buffers are small, so that the test needs little memory.
+static struct shape large_scrubbed = {504000, 192, POOL_SCRUBBED}, large_plain = {504000, 192, 0};
+
+static void a_large_pool_is_clean_after_two_seconds(void **state)
+{
+	const struct shape *shape = *state;
+	for (unsigned delay = 0; delay < 2 * LAUNDER_PERIOD_MS; delay += 400) {
+		receive_for(delay, 1);
+		use_a_buffer();
+		if (shape->flags & POOL_SCRUBBED)
+			send_packets(RING);
+		receive_for(2000, 1);
+		rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
+	}
+}
+
+static void a_worker_whose_rings_turn_over_sweeps_nothing(void **state)
 {
 	(void)state;
+	unsigned sweeping = 0, idle = 0;
+	for (unsigned ms = 0; ms < 2 * LAUNDER_PERIOD_MS; ms++) {
+		const struct scrub_sweep *sweep = &machine.launder.sweep;
+		const bool sweeps = sweep->left > 0;
+		send_packets(RING / 2);
+		receive_for(1, RING / 2);
+		sweeping += sweeps;
+		idle += sweeps && (sweep->transmit_ports | sweep->receive_ports) == 0;
+	}
+	assert_in_range(idle, LAUNDER_INTERVALS, sweeping);
+	assert_in_range(sweeping - idle, 0, LAUNDER_LATELY);
+	receive_for(2000, 0);
+	rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
+}
+
+static int make_pool(void **state)
+{
+	const struct shape *shape = *state ? *state : &(struct shape){BUFFERS, ROOM, POOL_SCRUBBED};
 	machine = (struct worker_machine){.queue_count = 1, .port_count = 1};
-	machine.transmit[0].own = true;
+	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = true};
+	static void *queues[1], *callbacks[1];
+	rte_eth_fp_ops[0].tx_pkt_burst = transmit;
+	rte_eth_fp_ops[0].txq = (struct rte_ethdev_qdata){queues, callbacks};
+	driver = (struct driver){0};
 	clock_ms = (tsc_now() / tsc_hz() + 3600) * 1000; // an hour ahead of the TSC
-	const int result = pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool);
+	const int result = pool_create(shape->buffers, shape->room, shape->flags, &worker.pool);
 	turn(false);
 	return result;
 }
@@ -278,6 +328,13 @@ int main(void)
 			a_zero_copy_queue_is_busy_only_at_a_high_rate, make_pool, free_pool),
 		cmocka_unit_test_setup_teardown(
 			saved_words_are_kept_until_the_ring_has_turned, make_pool, free_pool),
+		cmocka_unit_test_prestate_setup_teardown(a_large_pool_is_clean_after_two_seconds,
+			make_pool, free_pool, &large_scrubbed),
+		cmocka_unit_test_prestate_setup_teardown(a_large_pool_is_clean_after_two_seconds,
+			make_pool, free_pool, &large_plain),
+		cmocka_unit_test_prestate_setup_teardown(
+			a_worker_whose_rings_turn_over_sweeps_nothing, make_pool, free_pool,
+			&large_scrubbed),
 	};
 	dpdk_env_start();
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
