@@ -2,6 +2,7 @@
 // RFC 8489 9.2.4, step by step; see authentication.h.
 #include "controlplane/turn/authentication.h"
 #include "controlplane/turn/rest_name.h"
+#include "controlplane/turn/secret_filter.h"
 #include "lib/config/user_file.h"
 
 #include <errno.h>
@@ -80,12 +81,34 @@ static void make_keys(struct authentication_user *entry, const char *realm)
 		password, strlen(password), &entry->sha256);
 }
 
+static int prepare_secrets(struct authentication *authentication, const struct config *config)
+{
+	const size_t most = (size_t)config->turn.tenant_count * CONFIG_TENANT_SECRETS_MAX;
+	if (most == 0)
+		return 0;
+	authentication->secrets = calloc(most, sizeof(*authentication->secrets));
+	authentication->secret_owners = calloc(most, sizeof(*authentication->secret_owners));
+	if (authentication->secrets == NULL || authentication->secret_owners == NULL)
+		return -ENOMEM;
+	for (uint16_t place = 0; place < config->turn.tenant_count; place++)
+		for (unsigned i = 0; i < config->turn.tenants[place].secret_count; i++) {
+			secret_filter_prepare(config->turn.tenants[place].secrets[i],
+				&authentication->secrets[authentication->secret_count]);
+			authentication->secret_owners[authentication->secret_count++] = place;
+		}
+	return 0;
+}
+
 int authentication_init(struct authentication *authentication, const struct config *config)
 {
 	*authentication = (struct authentication){.config = config};
 	nonce_keys_init(&authentication->nonces);
 	authentication->only_md5 =
 		!config->turn.security_features || config->turn.user_file[0] != 0;
+	if (prepare_secrets(authentication, config) != 0) {
+		authentication_free(authentication);
+		return -ENOMEM;
+	}
 	if ((config->turn.auth & CONFIG_AUTH_STATIC) == 0 || config->turn.user_count == 0)
 		return 0;
 	authentication->users = calloc(config->turn.user_count, sizeof(*authentication->users));
@@ -119,12 +142,19 @@ void authentication_free(struct authentication *authentication)
 	if (authentication->users != NULL)
 		sodium_memzero(authentication->users,
 			authentication->user_count * sizeof(*authentication->users));
+	if (authentication->secrets != NULL)
+		sodium_memzero(authentication->secrets,
+			authentication->secret_count * sizeof(*authentication->secrets));
 	free(authentication->users);
 	free(authentication->by_hash);
+	free(authentication->secrets);
+	free(authentication->secret_owners);
 	nonce_keys_wipe(&authentication->nonces);
 	authentication->users = NULL;
 	authentication->by_hash = NULL;
-	authentication->user_count = 0;
+	authentication->secrets = NULL;
+	authentication->secret_owners = NULL;
+	authentication->user_count = authentication->secret_count = 0;
 }
 
 uint32_t authentication_features(const struct authentication *authentication, bool algorithms)
@@ -250,7 +280,7 @@ static bool try_secrets(const char (*secrets)[CONFIG_SECRET_SIZE], unsigned coun
 }
 
 struct tenant_attempt {
-	const struct config *config;
+	const struct authentication *authentication;
 	const struct attempt *attempt;
 	struct authentication_result *result;
 };
@@ -264,10 +294,48 @@ static bool try_tenant(const struct tenant_attempt *of, const struct config_tena
 	return true;
 }
 
-static bool try_tenant_at(void *context, unsigned place)
+static struct filter_request request_of(const struct attempt *attempt)
 {
+	return (struct filter_request){
+		attempt->message, attempt->realm, attempt->name, attempt->name_length};
+}
+
+// The filter knows no SHA-256, which few clients use.
+static bool suits_filter(const struct attempt *attempt)
+{
+	return attempt->algorithm == STUN_PASSWORD_MD5 &&
+	       attempt->message->integrity_sha256_offset == 0;
+}
+
+static int try_group(void *context, const uint16_t *numbers, unsigned count)
+{
+	static_assert((int)TENANT_SEARCH_GROUP == WIDE_COUNT, "the filter takes a group at once");
 	const struct tenant_attempt *of = context;
-	return try_tenant(of, &of->config->turn.tenants[place]);
+	const struct authentication *authentication = of->authentication;
+	const struct config_tenant *tenants = authentication->config->turn.tenants;
+	const struct filter_request request = request_of(of->attempt);
+	const unsigned candidates =
+		suits_filter(of->attempt)
+			? secret_filter_run(&request, authentication->secrets, numbers, count)
+			: ~0u;
+	for (unsigned n = 0; n < count; n++)
+		if (candidates >> n & 1 &&
+			try_tenant(of, &tenants[authentication->secret_owners[numbers[n]]]))
+			return (int)n;
+	return -1;
+}
+
+static int search_tenants(struct tenant_attempt *of, const struct authentication_input *input)
+{
+	const struct filter_request request = request_of(of->attempt);
+	const struct tenant_query query = {.try_group = try_group,
+		.context = of,
+		// One secret alone takes about as long as a group in the filter.
+		.blocks = secret_filter_blocks(&request) *
+			  (suits_filter(of->attempt) ? 1 : WIDE_COUNT),
+		.prefix_tag = input->prefix_tag};
+	return tenant_search_run(
+		input->tenant_search, of->authentication->secret_count, &query, input->now_ms);
 }
 
 // Returns the tenant of a user "NAME@TENANT", or NULL.
@@ -285,7 +353,7 @@ static const struct config_tenant *named_tenant(
 static bool try_rest(struct tenant_attempt *of, const struct authentication_input *input,
 	const struct rest_name *rest, bool fresh)
 {
-	const struct config *config = of->config;
+	const struct config *config = of->authentication->config;
 
 	if (try_tenant(of, input->allocation_tenant) ||
 		try_secrets(
@@ -299,12 +367,11 @@ static bool try_rest(struct tenant_attempt *of, const struct authentication_inpu
 	}
 	if (try_tenant(of, named_tenant(config, rest)))
 		return true;
-	const int place = tenant_search_run(input->tenant_search, config->turn.tenant_count,
-		input->prefix_tag, input->now_ms, try_tenant_at, of);
-	of->result->search_rationed = place == -EAGAIN;
+	const int found = search_tenants(of, input);
+	of->result->search_rationed = found == -EAGAIN;
 	if (of->result->search_rationed)
 		of->result->error = AUTHENTICATION_LATER;
-	return place >= 0;
+	return found >= 0;
 }
 
 // The key of a token's user; false with result->error told otherwise.
@@ -410,7 +477,8 @@ static bool identify(const struct authentication *authentication,
 		!rest_name_parse(attempt->name, attempt->name_length, input->wall_s, &rest))
 		return false;
 	result->failure = AUTHENTICATION_WRONG_PASSWORD;
-	if (!try_rest(&(struct tenant_attempt){config, attempt, result}, input, &rest, fresh))
+	if (!try_rest(
+		    &(struct tenant_attempt){authentication, attempt, result}, input, &rest, fresh))
 		return false;
 	result->rest_user = rest.user;
 	result->rest_user_length = rest.user_length;

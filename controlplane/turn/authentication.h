@@ -18,12 +18,17 @@
 #include "controlplane/turn/tenant_search.h"
 
 struct authentication_user; // a static user and their USERHASH
+struct filter_secret;
 
 struct authentication {
 	const struct config *config; // borrowed
 	struct authentication_user *users;
 	const struct authentication_user **by_hash; // sorted
 	unsigned user_count;
+	// The secrets of all tenants, and for each its tenant's place in the configuration.
+	struct filter_secret *secrets;
+	uint16_t *secret_owners;
+	unsigned secret_count;
 	// No choice of algorithms is offered. That also holds if a user's password is known only as
 	// its MD5 key: clients would choose SHA-256, and which user asks is not known yet.
 	bool only_md5;

@@ -166,7 +166,7 @@ $(foreach place,$(unoptimised),$(OUT)/obj/$(place)/%.o): CFLAGS += -O0
 $(OUT)/obj/dataplane/%.o: CFLAGS += -Dalways_inline=unused
 # BLAKE3 branches only on lengths, so tracing it guides no fuzzer. With UBSan, optimising its vector code takes 25 s.
 $(OUT)/obj/lib/crypto/blake3.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
-$(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -fno-sanitize=fuzzer-no-link,undefined
+$(OUT)/obj/lib/crypto/blake3_wide.o $(OUT)/obj/lib/crypto/wide_hash.o: CFLAGS += -fno-sanitize=fuzzer-no-link,undefined
 # An idle relay spends its time in these loops. Without optimisation they take up to a quarter of a test's CPU time.
 $(patsubst %,$(OUT)/obj/%.o,dataplane/stage/expiry dataplane/port/scrub dataplane/worker/launder controlplane/metrics/series): \
 	CFLAGS += -O2 -fno-sanitize=fuzzer-no-link

@@ -15,7 +15,7 @@ wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact
 		$(addprefix store/,arrival inbox rooms_owner rooms_store) $(addprefix receive/,mail_watch sync waiting_files) \
 		$(addprefix send/,send send_later send_queue sending)) \
 	$(patsubst %,endpoint/%.c,core/token_files messages/route messages/seen reasons transfer/offer) \
-	$(filter-out %/aes256gcm.c,$(wildcard lib/crypto/*.c))
+	$(filter-out %/aes256gcm.c %/wide_hash.c,$(wildcard lib/crypto/*.c))
 wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \
 	accept discard fetch queue_bytes wake wake_key woken)
 

@@ -97,29 +97,54 @@ static void numbers_with_allocations_are_never_reused(void **state)
 	config_free(config);
 }
 
+enum { BLOCKS = 9 };
+
+static struct tenant_search search;
 static unsigned tries;
 
-static bool is_wanted(void *wanted, unsigned place)
+static int find_wanted(void *wanted, const uint16_t *numbers, unsigned count)
 {
-	tries++;
-	return place == *(unsigned *)wanted;
+	tries += count;
+	while (count-- > 0)
+		if (numbers[count] == *(unsigned *)wanted)
+			return (int)count;
+	return -1;
+}
+
+static int search_for(unsigned wanted, unsigned count, uint64_t prefix, uint64_t now_ms)
+{
+	return tenant_search_run(&search, count,
+		&(struct tenant_query){find_wanted, &wanted, BLOCKS, prefix}, now_ms);
 }
 
 static void wrong_passwords_use_up_only_their_share(void **state)
 {
 	(void)state;
-	static struct tenant_search search;
-	unsigned none = 1000, last = 999, middle = 500;
-	while (tenant_search_run(&search, 1000, 1, 5000, is_wanted, &none) == -ENOENT)
-		assert_true(tries < TENANT_SEARCH_RATE / TENANT_SEARCH_SHARE + 1200);
-	assert_int_equal(tenant_search_run(&search, 1000, 2, 5000, is_wanted, &last), last);
+	enum { NONE = 1000, LAST = 999, MIDDLE = 500 };
+	// The first group of each search is free.
+	const unsigned most = TENANT_SEARCH_RATE / TENANT_SEARCH_FAILURE / BLOCKS / 992 * 1000;
+	while (search_for(NONE, 1000, 1, 5000) == -ENOENT)
+		assert_true(tries < most / TENANT_SEARCH_SHARE + 1200);
+	assert_int_equal(search_for(LAST, 1000, 2, 5000), LAST);
 	for (uint64_t prefix = 0; prefix < 1000; prefix++)
-		assert_true(tenant_search_run(&search, 1000, prefix, 5000, is_wanted, &none) < 0);
-	assert_true(tries < TENANT_SEARCH_RATE + 10000);
-	assert_int_equal(tenant_search_run(&search, 1000, 1, 5000, is_wanted, &last), last);
-	assert_int_equal(tenant_search_run(&search, 1000, 1, 5000, is_wanted, &middle), -EAGAIN);
-	assert_int_equal(tenant_search_run(&search, 1000, 1, 5100, is_wanted, &middle), middle);
-	assert_int_equal(tenant_search_run(&search, 3, 1, 9000, is_wanted, &middle), -ENOENT);
+		assert_true(search_for(NONE, 1000, prefix, 5000) < 0);
+	assert_true(tries < most + 10000);
+	assert_int_equal(search_for(LAST, 1000, 1, 5000), LAST);
+	assert_int_equal(search_for(MIDDLE, 1000, 1, 5000), -EAGAIN);
+	assert_int_equal(search_for(MIDDLE, 1000, 1, 5100), MIDDLE);
+	assert_int_equal(search_for(MIDDLE, 3, 1, 9000), -ENOENT);
+	assert_int_equal(search_for(MIDDLE, 0, 1, 9000), -ENOENT);
+}
+
+static void a_thousand_tenants_have_five_thousand_clients_a_second(void **state)
+{
+	(void)state;
+	uint32_t random = 1;
+	for (unsigned i = 0; i < 10 * 5000; i++) {
+		random = random * 1664525 + 1013904223;
+		const unsigned tenant = (random >> 8) % 1000;
+		assert_int_equal(search_for(tenant, 1000, i, 20000 + i / 5), tenant);
+	}
 }
 
 int main(void)
@@ -130,6 +155,7 @@ int main(void)
 		cmocka_unit_test(mistakes_name_their_cause_and_no_secret),
 		cmocka_unit_test(numbers_with_allocations_are_never_reused),
 		cmocka_unit_test(wrong_passwords_use_up_only_their_share),
+		cmocka_unit_test(a_thousand_tenants_have_five_thousand_clients_a_second),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
