@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <netinet/ether.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
@@ -97,14 +98,17 @@ static int make_region(struct memif_client *client, size_t *size)
 	return fd;
 }
 
-static void add_ring(
+// Returns the eventfd of its interrupts.
+static int add_ring(
 	const struct memif_client *client, int connection, const struct memif_client_ring *ring)
 {
 	const struct message message = {.type = ADD_RING,
 		.ring = {.flags = ring == client->out ? OUTWARD : 0,
 			.offset = (uint32_t)((const uint8_t *)ring - client->memory),
 			.log2_slots = (uint8_t)__builtin_ctz(client->slots)}};
-	ask(connection, message, eventfd(0, EFD_NONBLOCK));
+	const int interrupt = eventfd(0, EFD_NONBLOCK);
+	ask(connection, message, interrupt);
+	return interrupt;
 }
 
 // Returns a connection whose interface the server has accepted. DPDK refuses an interface until its
@@ -138,8 +142,27 @@ void memif_client_open(struct memif_client *client, const char *path, unsigned s
 	const int region = make_region(client, &size);
 	const int connection = connect_to(path);
 	ask(connection, (struct message){.type = ADD_REGION, .region.size = size}, region);
-	add_ring(client, connection, client->out);
+	client->interrupt = add_ring(client, connection, client->out);
 	add_ring(client, connection, client->in);
 	ask(connection, (struct message){.type = CONNECT, .whole = "generator"}, -1);
 	memif_client_release(client); // a server resets the rings when it connects
+}
+
+void memif_client_publish_and_wake(struct memif_client *client)
+{
+	if (client->out->head == client->written)
+		return;
+	client->out->head = client->written;
+	if (!(client->out->flags & NO_INTERRUPTS))
+		eventfd_write(client->interrupt, 1);
+}
+
+struct flow_path memif_client_path(const char *server_mac)
+{
+	const struct ether_addr *address = ether_aton(server_mac);
+	struct flow_path path = {.own_mac = {0x02, 0, 0, 0, 0, 0x02}};
+	if (address == NULL)
+		fail("not a MAC address", server_mac);
+	memcpy(path.relay_mac, address, sizeof(path.relay_mac));
+	return path;
 }

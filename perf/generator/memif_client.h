@@ -5,6 +5,8 @@
 // and its sender may rely on what it wrote there last. The layout is that of memif 2.0.
 #pragma once
 
+#include "perf/generator/flow_frames.h"
+
 #include <stdatomic.h>
 #include <stdint.h>
 
@@ -18,7 +20,7 @@ struct memif_client_slot {
 
 struct memif_client_ring {
 	uint32_t cookie;
-	uint16_t flags;
+	_Atomic uint16_t flags;
 	_Atomic uint16_t head;              // the client writes
 	_Alignas(64) _Atomic uint16_t tail; // the server writes
 	_Alignas(64) struct memif_client_slot slots[];
@@ -28,12 +30,16 @@ struct memif_client {
 	uint8_t *memory, *out_buffers;
 	struct memif_client_ring *out, *in;
 	unsigned slots;
+	int interrupt; // an eventfd that wakes the server
 	uint16_t written, read;
 };
 
 // Connects to the server at a socket's path, for the rest of the program. slots: a power of two.
 // Ends the program if that fails.
 void memif_client_open(struct memif_client *client, const char *path, unsigned slots);
+
+// Returns the MAC addresses of frames to a server. Ends the program if `server_mac` is none.
+struct flow_path memif_client_path(const char *server_mac);
 
 // Returns the number of frames that can be written.
 static inline unsigned memif_client_room(const struct memif_client *client)
@@ -63,6 +69,9 @@ static inline void memif_client_publish(struct memif_client *client)
 {
 	atomic_store_explicit(&client->out->head, client->written, memory_order_release);
 }
+
+// The same for a server that may sleep.
+void memif_client_publish_and_wake(struct memif_client *client);
 
 // Returns the number of frames that have arrived.
 static inline unsigned memif_client_arrived(const struct memif_client *client)

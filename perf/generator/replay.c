@@ -5,8 +5,6 @@
 #include "perf/generator/fail.h"
 #include "perf/generator/trial.h"
 
-#include <net/ethernet.h>
-#include <netinet/ether.h>
 #include <sodium.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -32,13 +30,9 @@ enum {
 static void open_port(
 	const struct replay *replay, struct replay_port *port, const char *socket, const char *mac)
 {
-	const struct ether_addr *address = ether_aton(mac);
 	const size_t size =
 		roundup((size_t)(replay->room + AHEAD) * replay->head, (size_t)HUGEPAGE);
-	if (address == NULL)
-		fail("not a MAC address", mac);
-	port->path = (struct flow_path){.own_mac = {0x02, 0, 0, 0, 0, 0x02}};
-	memcpy(port->path.relay_mac, address, sizeof(port->path.relay_mac));
+	port->path = memif_client_path(mac);
 	port->heads = aligned_alloc(HUGEPAGE, size);
 	if (port->heads == NULL)
 		fail("no memory", NULL);

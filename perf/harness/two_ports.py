@@ -91,6 +91,8 @@ class Carrier(Relay):
     # With the defaults, one worker and one relayed address hold 16,384 allocations each.
     changed = {"dataplane": ["allocations = 65536"], "address": ["relay-ports = 10240-65535"]}
 
+    route_options: tuple[str, ...] = ()
+
     # A pci port gives all ports the pool that wipes its buffers, also while its NIC is missing. No machine has this one.
     missing_nic = "port = pci:ffff:ff:1f.7,kernel=missing0"
 
@@ -107,7 +109,7 @@ class Carrier(Relay):
         for address in self.addresses:
             self.add_address(address, 0)
         for prefix, (first, second) in zip(CALL_ROUTES, self.networks):
-            self.rig.ip("route", "add", prefix, "nexthop", "via", f"{first}2", "nexthop", "via", f"{second}2")
+            self.rig.ip("route", "add", prefix, *self.route_options, "nexthop", "via", f"{first}2", "nexthop", "via", f"{second}2")
 
     def start(self) -> None:
         super().start()
@@ -122,8 +124,8 @@ class Carrier(Relay):
         pids += map(int, rig.command("pgrep", "-P", str(self.processes["routes"].pid), check=False).split())
         return [int(thread) for pid in pids for thread in os.listdir(f"/proc/{pid}/task")]
 
-    def driven_words(self, *options: str) -> list[str]:
-        return generator("call_replay", self, self.macs(), f"[{NETWORKS6[0]}1]:3478", SECRET, *of_carrier("echo $LAB_TENANTS"))
+    def driven_words(self, *options: str, program: str = "call_replay") -> list[str]:
+        return generator(program, self, self.macs(), f"[{NETWORKS6[0]}1]:3478", SECRET, *of_carrier("echo $LAB_TENANTS"))
 
 
 class Testpmd(rig.Testpmd):

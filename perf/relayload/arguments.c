@@ -48,6 +48,10 @@ static const char usage[] =
 	"  --paired PERCENT       calls between two clients of the server (50)\n"
 	"  --indications PERCENT  clients that bind no channel, as Firefox (20)\n"
 	"  --ipv6 PERCENT         calls by IPv6, if both families reach the server (20)\n"
+	"  --tcp PERCENT          clients by TCP (0)\n"
+	"  --tls PERCENT          clients by TLS (0)\n"
+	"  --tls-port PORT        the server's port for them (5349)\n"
+	"  --handshakes N         TLS clients that only allocate, for each new call (0)\n"
 	"  --call-seconds S       length of a call, after which a new one begins (180)\n"
 	"\n"
 	"  --af-xdp INTERFACE     send and receive by AF_XDP on this NIC, for line rate; needs root\n"
@@ -67,7 +71,8 @@ static const struct option options[] = {{"secret-file", 1, NULL, 'S'}, {"user", 
 	{"paired", 1, NULL, '2'}, {"indications", 1, NULL, 'i'}, {"ipv6", 1, NULL, '6'},
 	{"call-seconds", 1, NULL, 'C'}, {"setup-rate", 1, NULL, 'r'}, {"threads", 1, NULL, 't'},
 	{"from", 1, NULL, 'f'}, {"af-xdp", 1, NULL, 'x'}, {"relayctl", 1, NULL, 'R'},
-	{"help", 0, NULL, 'h'}, {"version", 0, NULL, 'V'}, {0}};
+	{"tcp", 1, NULL, 'n'}, {"tls", 1, NULL, 'N'}, {"tls-port", 1, NULL, 'o'},
+	{"handshakes", 1, NULL, 'H'}, {"help", 0, NULL, 'h'}, {"version", 0, NULL, 'V'}, {0}};
 
 // Reads optarg as the value of an option.
 static double number(const char *name, double least, double most)
@@ -165,6 +170,10 @@ static void take_option(struct arguments *a, int letter, const char *name)
 	case '2': plan->mix.paired = whole(name, 0, 100); break;
 	case 'i': plan->mix.indications = whole(name, 0, 100); break;
 	case '6': plan->mix.ipv6 = whole(name, 0, 100); break;
+	case 'n': plan->mix.tcp = whole(name, 0, 100); break;
+	case 'N': plan->mix.tls = whole(name, 0, 100); break;
+	case 'o': plan->tls_port = (uint16_t)whole(name, 1, UINT16_MAX); break;
+	case 'H': plan->handshakes = whole(name, 0, 1000); break;
 	case 'C': plan->call_seconds = whole(name, 1, DAY); break;
 	case 'r': plan->setup_rate = whole(name, 10, 100000); break;
 	case 't': plan->engines = whole(name, 1, ARGUMENTS_THREADS_MAX); break;
@@ -187,7 +196,11 @@ static void resolve(struct engine_plan *plan, const char *text)
 	if (server_name_parse(text, &name) != 0)
 		errx(USAGE, "%s: expected HOST, HOST:PORT or [IPV6]:PORT", text);
 	if (name.transport != SERVER_UDP)
-		errx(USAGE, "%s: relayload tests UDP only; name the server's UDP port", text);
+		errx(USAGE, "%s: expected the server's UDP port; --tcp and --tls add such clients",
+			text);
+	struct net_address literal;
+	if (net_address_parse(name.host, &literal) != 0)
+		strcpy(plan->server_name, name.host);
 	int error =
 		getaddrinfo(name.host, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &list);
 	if (error)
@@ -284,6 +297,7 @@ void arguments_parse(int argc, char **argv, struct arguments *a)
 		.seconds = 5,
 		.time_limit = 600,
 		.plan = {.mix = MIX_BROWSERS,
+			.tls_port = 5349,
 			.setup_rate = 400,
 			.call_seconds = MIX_CALL_SECONDS,
 			.late_ms = 1000}};
@@ -300,6 +314,8 @@ void arguments_parse(int argc, char **argv, struct arguments *a)
 		errx(USAGE, "--user: expected at most %d bytes", ENGINE_USER_MAX);
 	if (a->json && a->plot && strcmp(a->json, a->plot) == 0)
 		errx(USAGE, "--json and --plot name the same file; give each its own");
+	if (plan->mix.tcp + plan->mix.tls > 100)
+		errx(USAGE, "--tcp and --tls add up to more than 100 %%; lower one");
 	if (a->start > a->calls)
 		errx(USAGE, "--start is above %u calls; raise --calls", a->calls);
 	if (a->seconds >= a->time_limit)

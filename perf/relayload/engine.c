@@ -24,6 +24,16 @@ uint64_t engine_now(void)
 	return (uint64_t)now.tv_sec * ENGINE_SECOND + (uint64_t)now.tv_nsec;
 }
 
+static void take_datagram(void *engine, unsigned end, const uint8_t *datagram, size_t length)
+{
+	engine_receive(engine, end, datagram, length, engine_now());
+}
+
+static void take_loss(void *engine, unsigned end, int error)
+{
+	signalling_take_loss(engine, end, error, engine_now());
+}
+
 struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned room,
 	const struct engine_transport *transport)
 {
@@ -31,6 +41,11 @@ struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned ro
 	engine->plan = plan;
 	engine->transport = *transport;
 	engine->index = index;
+	engine->room = room;
+	if (plan->mix.tcp || plan->mix.tls || plan->handshakes)
+		engine->streams =
+			streams_make(2 * room, plan->server_name[0] ? plan->server_name : NULL,
+				&(struct streams_owner){engine, take_datagram, take_loss});
 	engine->calls = take(room, sizeof(*engine->calls));
 	engine->ends = take(2 * room, sizeof(*engine->ends));
 	engine->rates = take(2 * room, sizeof(*engine->rates));
@@ -38,7 +53,7 @@ struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned ro
 	engine->lifetime = TURN_LIFETIME;
 	engine->random = 0x9E3779B97F4A7C15 + index;
 	for (unsigned i = 0; i < room; i++)
-		engine->calls[i].kind = mix_call(&plan->mix, i * plan->engines + index);
+		engine->calls[i].kind = call_kind(engine, i);
 	return engine;
 }
 
@@ -65,8 +80,11 @@ void engine_receive(
 static uint64_t turn(struct engine *engine, bool idle)
 {
 	for (unsigned i = 0; i < POLLS; i++)
-		if (!engine->transport.poll(engine->transport.context, engine, idle && i == 0))
+		if (!engine->transport.poll(
+			    engine->transport.context, engine, idle && i == 0 && !engine->streams))
 			break;
+	if (engine->streams)
+		streams_poll(engine->streams, idle);
 	const uint64_t now = engine_now();
 	if (now < engine->check_due)
 		return now;
@@ -112,6 +130,7 @@ void engine_shrink(struct engine *engine, unsigned calls)
 const struct engine_trial *engine_settle(struct engine *engine, unsigned calls)
 {
 	struct engine_trial *trial = &engine->trial;
+	engine_shrink(engine, engine->wanted); // waits for the calls that go direct
 	*trial = (struct engine_trial){.calls = calls};
 	engine->wanted = calls;
 	engine->used = MAX(engine->used, calls);
@@ -141,6 +160,19 @@ static void replace_call(struct engine *engine, uint64_t now)
 	engine->trial.replaced++;
 }
 
+// Begins a call that goes direct, in a place behind the trial's calls.
+static void begin_direct_call(struct engine *engine, uint64_t now)
+{
+	const unsigned end = MIN(engine->wanted + ENGINE_DIRECT_CALLS, engine->room);
+	for (unsigned number = engine->wanted; number < end; number++)
+		if (engine->calls[number].phase == PHASE_IDLE) {
+			engine->used = MAX(engine->used, number + 1);
+			engine->trial.handshakes += 2;
+			signalling_go_direct(engine, number, now);
+			return;
+		}
+}
+
 // Sends the trial's packets. After a pause of this thread it skips some, because catching up would
 // be a burst that no calls send.
 static void offer(struct engine *engine, double seconds, double rate)
@@ -152,13 +184,17 @@ static void offer(struct engine *engine, double seconds, double rate)
 	while ((elapsed < seconds || done < trial->due) && engine->live && !engine->plan->stop) {
 		elapsed = MIN((double)(now - begin) / ENGINE_SECOND, seconds);
 		trial->due = (uint64_t)(elapsed * rate);
-		if (trial->due - done > backlog)
+		if (trial->due > done + backlog)
 			done = trial->due - backlog;
-		for (unsigned i = 0; i < BURST && done < trial->due; i++, done++)
-			media_send(engine, now);
-		if (trial->replaced + 0.5 < elapsed * engine->wanted / engine->plan->call_seconds)
+		for (const uint64_t most = MIN(done + BURST, trial->due); done < most;)
+			done += media_send(engine, now);
+		const double ended = elapsed * engine->wanted / engine->plan->call_seconds;
+		if (trial->replaced + 0.5 < ended)
 			replace_call(engine, now);
-		now = turn(engine, done == trial->due);
+		if (trial->handshakes + 1 < ended * engine->plan->handshakes &&
+			!trial->failure.kind)
+			begin_direct_call(engine, now);
+		now = turn(engine, done >= trial->due);
 	}
 }
 
@@ -186,10 +222,13 @@ unsigned engine_close(struct engine *engine)
 		now = turn(engine, true);
 	unsigned left = engine->abandoned;
 	for (unsigned end = 0; end < 2 * engine->used; end++) {
+		if (!engine->ends[end].open || end_transport(engine, end) != MIX_UDP)
+			continue;
 		left += engine->ends[end].allocated;
-		if (engine->ends[end].open)
-			engine->transport.close(engine->transport.context, end);
+		engine->transport.close(engine->transport.context, end);
 	}
+	if (engine->streams)
+		streams_free(engine->streams);
 	sodium_memzero(engine->ends, 2 * engine->used * sizeof(*engine->ends));
 	free(engine->awaited);
 	free(engine->rates);

@@ -3,7 +3,8 @@
 //
 // A call has two ends, each with a UDP port of its own. End 2n is a client of the server. End 2n +
 // 1 is another client, or a plain peer. A transport moves the datagrams: kernel sockets
-// (sockets.h), AF_XDP (xdp.h), or DPDK in the benchmark. One thread at a time uses an engine.
+// (sockets.h), AF_XDP (xdp.h), or DPDK in the benchmark. A client by TCP or TLS has a connection
+// instead (streams.h). One thread at a time uses an engine.
 #pragma once
 
 #include "lib/net/address.h"
@@ -17,6 +18,9 @@
 #define ENGINE_SECOND UINT64_C(1000000000)
 
 enum { ENGINE_USER_MAX = 256 };
+
+// An engine whose plan has `handshakes` needs room for so many calls more than its trials have.
+enum { ENGINE_DIRECT_CALLS = 64 };
 
 struct engine;
 
@@ -37,6 +41,8 @@ struct engine_transport {
 // All engines of a run share one plan.
 struct engine_plan {
 	struct net_endpoint server[2]; // IPv4 and IPv6; port 0: none
+	uint16_t tls_port;
+	char server_name[256]; // for TLS; empty: none
 	const char *user;
 	const char *password; // NULL: none
 	const char *secret;   // of REST credentials; NULL: none
@@ -47,21 +53,34 @@ struct engine_plan {
 	unsigned engines;
 	unsigned setup_rate;   // calls/s, of all engines together
 	unsigned call_seconds; // in a trial, a call is replaced after so long
-	unsigned late_ms;      // a trial waits so long for its last packets
-	atomic_bool stop;      // any thread writes; ends set-ups and trials early
-	atomic_uint calls;     // that are up; engines write, any thread reads
+	// For each call that a trial replaces, so many further clients allocate by TLS and leave.
+	// Browsers do that for the calls that go direct.
+	unsigned handshakes;
+	unsigned late_ms;  // a trial waits so long for its last packets
+	atomic_bool stop;  // any thread writes; ends set-ups and trials early
+	atomic_uint calls; // that are up; engines write, any thread reads
 };
 
 struct engine_failure {
-	enum { ENGINE_FINE, ENGINE_REFUSED, ENGINE_SILENT, ENGINE_NO_PATH, ENGINE_NO_PORT } kind;
+	enum {
+		ENGINE_FINE,
+		ENGINE_REFUSED,
+		ENGINE_SILENT,
+		ENGINE_NO_PATH,
+		ENGINE_NO_PORT,
+		ENGINE_BROKEN
+	} kind;
 	const char *request; // its name
-	unsigned code; // ENGINE_REFUSED: STUN's, 0 for a malformed answer. ENGINE_NO_PORT: errno
+	// ENGINE_REFUSED: STUN's, 0 for a malformed answer. ENGINE_NO_PORT, ENGINE_BROKEN: errno.
+	unsigned code;
 	bool ipv6;
+	enum mix_transport by;
 };
 
 struct engine_trial {
 	unsigned calls, allocations;
 	unsigned replaced;                          // calls that ended and began again
+	unsigned handshakes;                        // of the clients that only allocate
 	uint64_t natural_rate;                      // packets/s of these calls in real life
 	uint64_t due, sent, received, dropped_here; // packets
 	uint64_t duplicates;                        // further copies of received packets

@@ -7,6 +7,10 @@
 // What Ethernet needs beside a frame's header: preamble, checksum and the gap to the next frame.
 enum { ETHERNET_OVERHEAD = 8 + 4 + 12 };
 
+// Bytes of UDP's header, of TCP's with time stamps, and of that and a record of TLS 1.3.
+static const unsigned transport_bytes[] = {
+	[MIX_UDP] = HEADERS_UDP_LENGTH, [MIX_TCP] = 32, [MIX_TLS] = 32 + 22};
+
 // Returns the next number of xorshift64*.
 static uint64_t draw(struct engine *engine)
 {
@@ -21,8 +25,9 @@ static size_t send_datagram(struct engine *engine, unsigned end, const struct ne
 	const uint8_t *data, size_t length)
 {
 	const bool ipv6 = to->address.family == NET_IPV6;
-	engine->transport.send(engine->transport.context, end, to, data, length);
-	return length + HEADERS_UDP_LENGTH + (ipv6 ? HEADERS_IPV6_LENGTH : HEADERS_IPV4_LENGTH) +
+	end_send(engine, end, to, data, length);
+	return length + transport_bytes[end_transport(engine, end)] +
+	       (ipv6 ? HEADERS_IPV6_LENGTH : HEADERS_IPV4_LENGTH) +
 	       (engine->plan->tagged[ipv6] ? HEADERS_VLAN_LENGTH : 0) + HEADERS_ETHERNET_LENGTH +
 	       ETHERNET_OVERHEAD;
 }
@@ -68,18 +73,9 @@ static uint64_t *awaited_word(const struct engine *engine, uint64_t number)
 	return &engine->awaited[number % AWAITED_BITS / 64];
 }
 
-// A fixed order would let the server's caches predict the next call. Rejection sampling gives each
-// end its share of the packets.
-void media_send(struct engine *engine, uint64_t now)
+static void send_packet(struct engine *engine, unsigned end, uint16_t length, uint64_t now)
 {
-	unsigned end, packet;
-	do {
-		const uint64_t random = draw(engine);
-		end = (unsigned)((random >> 32) * 2 * engine->wanted >> 32);
-		packet = (unsigned)(random >> 16 & 0xFFFF) % MIX_RATE_MAX;
-	} while (packet >= engine->rates[end]);
 	struct call *call = &engine->calls[end / 2];
-	const uint16_t length = mix_size(call->kind.firefox[end % 2], packet);
 	call->in_flight++;
 	const uint64_t number = engine->trial.sent++;
 	*awaited_word(engine, number) |= UINT64_C(1) << number % 64;
@@ -89,6 +85,30 @@ void media_send(struct engine *engine, uint64_t now)
 			.length = length,
 			.time = now,
 			.number = number});
+}
+
+// A fixed order would let the server's caches predict the next call. Rejection sampling gives each
+// end its share of the packets. The packets of a video frame follow each other only where that
+// matters, which is in a call with a connection.
+unsigned media_send(struct engine *engine, uint64_t now)
+{
+	for (;;) {
+		const uint64_t random = draw(engine);
+		const unsigned end = (unsigned)((random >> 32) * 2 * engine->wanted >> 32);
+		const unsigned packet = (unsigned)(random >> 16 & 0xFFFF) % MIX_RATE_MAX;
+		if (packet >= engine->rates[end])
+			continue;
+		const struct mix_call *kind = &engine->calls[end / 2].kind;
+		const uint16_t length = mix_size(kind->firefox[end % 2], packet);
+		const bool is_frame = (kind->by[0] != MIX_UDP || kind->by[1] != MIX_UDP) &&
+				      length >= MIX_VIDEO_MIN;
+		const unsigned count = is_frame ? MIX_FRAME_PACKETS : 1;
+		if (is_frame && (random & 0xFFFF) % MIX_FRAME_PACKETS != 0)
+			continue;
+		for (unsigned i = 0; i < count; i++)
+			send_packet(engine, end, length, now);
+		return count;
+	}
 }
 
 static void count_arrival(

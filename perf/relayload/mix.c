@@ -22,13 +22,23 @@ static bool in_share(uint32_t number, uint32_t step, unsigned percent)
 	return (uint64_t)((number + 1) * step) * 100 >> 32 < percent;
 }
 
+static enum mix_transport transport_of(const struct mix *mix, uint32_t number, uint32_t step)
+{
+	if (in_share(number, step, mix->tls))
+		return MIX_TLS;
+	return in_share(number, step, mix->tls + mix->tcp) ? MIX_TCP : MIX_UDP;
+}
+
 struct mix_call mix_call(const struct mix *mix, unsigned number)
 {
+	const bool paired = in_share(number, 0xBB67AE85, mix->paired);
 	return (struct mix_call){.video = in_share(number, 0x6A09E667, mix->video),
-		.paired = in_share(number, 0xBB67AE85, mix->paired),
+		.paired = paired,
 		.ipv6 = in_share(number, 0x3C6EF372, mix->ipv6),
 		.firefox = {in_share(number, 0xA54FF53A, mix->indications),
-			in_share(number, 0x510E527F, mix->indications)}};
+			in_share(number, 0x510E527F, mix->indications)},
+		.by = {transport_of(mix, number, 0x9B05688C),
+			paired ? transport_of(mix, number, 0x1F83D9AB) : MIX_UDP}};
 }
 
 unsigned mix_rate(bool firefox, bool video)

@@ -9,12 +9,17 @@ enum { MIX_PAYLOAD_MAX = 1200, MIX_RATE_MAX = 256, MIX_CALL_SECONDS = 180 };
 
 enum { MIX_VIDEO_MIN = 1000 }; // payload bytes that only video has
 
+enum { MIX_FRAME_PACKETS = 5 }; // of a video frame
+
+enum mix_transport : uint8_t { MIX_UDP, MIX_TCP, MIX_TLS };
+
 // Shares in percent.
 struct mix {
 	unsigned video;       // of the calls; all have voice
 	unsigned paired;      // of the calls: between two clients of the server
 	unsigned ipv6;        // of the calls: their clients reach the server by IPv6
 	unsigned indications; // of the clients: they behave as Firefox, and the others as Chromium
+	unsigned tcp, tls;    // of the clients; the others use UDP
 };
 
 #define MIX_BROWSERS ((struct mix){.video = 25, .paired = 50, .ipv6 = 20, .indications = 20})
@@ -22,6 +27,7 @@ struct mix {
 struct mix_call {
 	bool video, paired, ipv6;
 	bool firefox[2]; // of each end
+	enum mix_transport by[2];
 };
 
 // Returns the kind of a call. The first N calls have nearly the mix's shares, for every N.

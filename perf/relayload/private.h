@@ -5,6 +5,7 @@
 
 #include "lib/wire/turn_client.h"
 #include "perf/relayload/engine.h"
+#include "perf/relayload/streams.h"
 
 enum { DATAGRAM_MAX = 1400, CALL_CHANNEL = 0x4000 };
 
@@ -47,7 +48,8 @@ struct end {
 struct engine {
 	struct engine_plan *plan;
 	struct engine_transport transport;
-	unsigned index;
+	struct streams *streams; // NULL: all clients use UDP
+	unsigned index, room;
 	struct call *calls;
 	struct end *ends;
 	uint16_t *rates;   // packets/s of each end; 0: it sends no media
@@ -83,10 +85,34 @@ static inline const struct net_endpoint *end_server(const struct engine *engine,
 	return &engine->plan->server[end_is_ipv6(engine, end)];
 }
 
+static inline enum mix_transport end_transport(const struct engine *engine, unsigned end)
+{
+	return engine->calls[end / 2].kind.by[end % 2];
+}
+
+// to: the server, unless the end is a plain peer.
+static inline void end_send(struct engine *engine, unsigned end, const struct net_endpoint *to,
+	const uint8_t *data, size_t length)
+{
+	if (end_transport(engine, end) == MIX_UDP)
+		engine->transport.send(engine->transport.context, end, to, data, length);
+	else
+		streams_send(engine->streams, end, data, length);
+}
+
+static inline struct mix_call call_kind(const struct engine *engine, unsigned call)
+{
+	return mix_call(&engine->plan->mix, call * engine->plan->engines + engine->index);
+}
+
 // Does what is due for a call: begins, refreshes or ends it, or repeats its requests.
 void signalling_check(struct engine *engine, unsigned call, uint64_t now);
 // Ends a call in PHASE_LIVE. If it is still wanted, it begins again on new ports.
 void signalling_hang_up(struct engine *engine, unsigned call, uint64_t now);
+// Lets both ends of an idle call that is not wanted allocate by TLS, and leave again.
+void signalling_go_direct(struct engine *engine, unsigned call, uint64_t now);
+// Takes the end of a connection. error: an errno.
+void signalling_take_loss(struct engine *engine, unsigned end, int error, uint64_t now);
 void signalling_take_answer(
 	struct engine *engine, unsigned end, const struct stun_message *answer, uint64_t now);
 void signalling_take_probe(struct engine *engine, unsigned end, uint64_t now);
@@ -101,8 +127,9 @@ struct stamp {
 	uint64_t number; // counts the engine's packets in the trial
 };
 
-// Sends a packet of a random call. At least one must be live.
-void media_send(struct engine *engine, uint64_t now);
+// Sends a packet or a video frame of a random call. At least one must be live. Returns the number
+// of packets.
+unsigned media_send(struct engine *engine, uint64_t now);
 void media_send_probe(struct engine *engine, unsigned end);
 // Counts a payload that has come to an end. Returns true if it is the other end's probe.
 bool media_take(

@@ -117,6 +117,20 @@ static struct limit limit_of(const struct results *results, char text[static VER
 
 // ---- text ----
 
+static void print_mix(FILE *out, const struct engine_plan *plan)
+{
+	const struct mix *mix = &plan->mix;
+	fprintf(out, "%u %% video, %u %% paired, %u %% indications, %u %% IPv6", mix->video,
+		mix->paired, mix->indications, mix->ipv6);
+	if (mix->tcp)
+		fprintf(out, ", %u %% TCP", mix->tcp);
+	if (mix->tls)
+		fprintf(out, ", %u %% TLS", mix->tls);
+	if (plan->handshakes)
+		fprintf(out, "; further handshakes for a call: %u", plan->handshakes);
+	fputc('\n', out);
+}
+
 void results_print_head(FILE *out, const struct arguments *arguments)
 {
 	const struct engine_plan *plan = &arguments->plan;
@@ -124,11 +138,9 @@ void results_print_head(FILE *out, const struct arguments *arguments)
 	for (unsigned i = 0; i < 2; i++)
 		if (plan->server[i].port)
 			fprintf(out, "Server: %s\n", net_endpoint_format(&plan->server[i], text));
-	fprintf(out,
-		"Calls: up to %u; %u %% video, %u %% paired, %u %% indications, %u %% IPv6\n\n",
-		arguments->calls, plan->mix.video, plan->mix.paired, plan->mix.indications,
-		plan->mix.ipv6);
-	fputs("  calls  packets/s   Mbit/s      lost   p99 ms\n", out);
+	fprintf(out, "Calls: up to %u; ", arguments->calls);
+	print_mix(out, plan);
+	fputs("\n  calls  packets/s   Mbit/s      lost   p99 ms\n", out);
 }
 
 void results_print_step(FILE *out, const struct capacity_step *step)
@@ -152,9 +164,8 @@ static void print_setup(FILE *out, const struct results *results)
 		fputs("kernel sockets", out);
 	if (arguments->uplink.driver[0])
 		fprintf(out, ", driver %s", arguments->uplink.driver);
-	fprintf(out, "\nTrials of %g s; %u %% video, %u %% paired, %u %% indications, %u %% IPv6\n",
-		arguments->seconds, plan->mix.video, plan->mix.paired, plan->mix.indications,
-		plan->mix.ipv6);
+	fprintf(out, "\nTrials of %g s; ", arguments->seconds);
+	print_mix(out, plan);
 }
 
 static void print_trial(FILE *out, const struct results *results, const char *title,
@@ -252,10 +263,11 @@ static json_t *pack_generator(const struct results *results)
 static json_t *pack_settings(const struct arguments *arguments)
 {
 	const struct engine_plan *plan = &arguments->plan;
-	return json_pack("{si sf sf si si si si si si}", "calls", arguments->calls, "seconds",
-		arguments->seconds, "loss", arguments->loss, "video", plan->mix.video, "paired",
-		plan->mix.paired, "indications", plan->mix.indications, "ipv6", plan->mix.ipv6,
-		"call_seconds", plan->call_seconds, "threads", plan->engines);
+	return json_pack("{si sf sf si si si si si si si si si}", "calls", arguments->calls,
+		"seconds", arguments->seconds, "loss", arguments->loss, "video", plan->mix.video,
+		"paired", plan->mix.paired, "indications", plan->mix.indications, "ipv6",
+		plan->mix.ipv6, "call_seconds", plan->call_seconds, "threads", plan->engines, "tcp",
+		plan->mix.tcp, "tls", plan->mix.tls, "handshakes", plan->handshakes);
 }
 
 void results_write_json(FILE *out, const struct results *results)

@@ -45,7 +45,8 @@ static int next_cpu(int cpu)
 
 struct shards *shards_open(struct arguments *arguments)
 {
-	const unsigned count = arguments->plan.engines, room = howmany(arguments->calls, count);
+	const unsigned count = arguments->plan.engines;
+	const unsigned room = howmany(arguments->calls, count) + ENGINE_DIRECT_CALLS;
 	struct shards *shards = take(1, sizeof(*shards) + count * sizeof(*shards->list));
 	int cpu = -1;
 	shards->arguments = arguments;
@@ -158,6 +159,7 @@ static void add_up(const struct shards *shards, struct engine_trial *sum)
 		sum->calls += trial->calls;
 		sum->allocations += trial->allocations;
 		sum->replaced += trial->replaced;
+		sum->handshakes += trial->handshakes;
 		sum->natural_rate += trial->natural_rate;
 		sum->due += trial->due;
 		sum->sent += trial->sent;

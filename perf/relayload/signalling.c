@@ -9,6 +9,7 @@ enum {
 	WINDOW = 256, // busy calls
 	RETRY_MS = 500,
 	TRIES = 12,
+	STREAM_TRIES = 79, // 39.5 s, without a repeat (RFC 8489 6.2.2)
 	BINDING_TRIES = 4, // a server need not answer Binding requests
 	REPEATS = 6,
 	SETUP_BURST_MS = 50,
@@ -76,8 +77,8 @@ static void transmit(struct engine *engine, unsigned end)
 	if (engine->calls[end / 2].phase == PHASE_PROBE)
 		media_send_probe(engine, end ^ 1);
 	else
-		engine->transport.send(engine->transport.context, end, end_server(engine, end),
-			datagram, write_request(engine, end, datagram));
+		end_send(engine, end, end_server(engine, end), datagram,
+			write_request(engine, end, datagram));
 }
 
 static void ask(struct engine *engine, unsigned end)
@@ -95,18 +96,33 @@ static void note_failure(struct engine *engine, unsigned end, unsigned kind, uns
 	if (step_of(call) == TURN_STEP_BIND)
 		request = call->kind.firefox[end % 2] ? "CreatePermission" : "ChannelBind";
 	if (!engine->trial.failure.kind)
-		engine->trial.failure =
-			(struct engine_failure){kind, request, code, end_is_ipv6(engine, end)};
+		engine->trial.failure = (struct engine_failure){
+			kind, request, code, end_is_ipv6(engine, end), end_transport(engine, end)};
 }
 
 // ---- ports ----
 
 static void close_end(struct engine *engine, unsigned end)
 {
-	if (engine->ends[end].open)
+	if (end_transport(engine, end) != MIX_UDP) {
+		streams_close(engine->streams, end); // that ends the allocation
+	} else if (engine->ends[end].open) {
 		engine->transport.close(engine->transport.context, end);
-	engine->abandoned += engine->ends[end].allocated;
+		engine->abandoned += engine->ends[end].allocated;
+	}
 	engine->ends[end] = (struct end){.repeats = engine->ends[end].repeats};
+}
+
+// Replaces an end's port by a connection from the same address. Returns 0 or -errno.
+static int connect_end(struct engine *engine, unsigned end)
+{
+	const bool uses_tls = end_transport(engine, end) == MIX_TLS;
+	struct net_endpoint server = *end_server(engine, end);
+	if (uses_tls)
+		server.port = engine->plan->tls_port;
+	engine->transport.close(engine->transport.context, end);
+	return streams_open(engine->streams, end, &engine->calls[end / 2].address[end % 2].address,
+		&server, uses_tls);
 }
 
 static bool open_end(struct engine *engine, unsigned end)
@@ -114,6 +130,8 @@ static bool open_end(struct engine *engine, unsigned end)
 	struct call *call = &engine->calls[end / 2];
 	int error = engine->transport.open(
 		engine->transport.context, end, end_is_ipv6(engine, end), &call->address[end % 2]);
+	if (!error && end_transport(engine, end) != MIX_UDP)
+		error = connect_end(engine, end);
 	if (error)
 		note_failure(engine, end, ENGINE_NO_PORT, (unsigned)-error);
 	call->tag[end % 2] = randombytes_random();
@@ -170,6 +188,8 @@ static void enter(struct engine *engine, unsigned number, enum phase phase, uint
 	call->due = now + wait_ms * ENGINE_MS;
 	enter_end(engine, 2 * number, phase);
 	enter_end(engine, 2 * number + 1, phase);
+	if (phase == PHASE_IDLE) // after signalling_go_direct
+		call->kind = call_kind(engine, number);
 }
 
 // Enters the next phase if neither end waits.
@@ -208,8 +228,11 @@ static void retry(struct engine *engine, unsigned number, uint64_t now)
 		const bool binding = call->phase == PHASE_LOCATE && !end_is_client(engine, end);
 		if (!engine->ends[end].waiting)
 			continue;
-		if (call->tries < (binding ? BINDING_TRIES : TRIES)) {
-			transmit(engine, end);
+		const bool by_stream =
+			call->phase != PHASE_PROBE && end_transport(engine, end) != MIX_UDP;
+		if (call->tries < (by_stream ? STREAM_TRIES : binding ? BINDING_TRIES : TRIES)) {
+			if (!by_stream)
+				transmit(engine, end);
 			continue;
 		}
 		engine->ends[end].waiting = false;
@@ -248,6 +271,27 @@ void signalling_check(struct engine *engine, unsigned number, uint64_t now)
 void signalling_hang_up(struct engine *engine, unsigned number, uint64_t now)
 {
 	enter(engine, number, PHASE_DRAIN, now);
+}
+
+void signalling_go_direct(struct engine *engine, unsigned number, uint64_t now)
+{
+	struct mix_call *kind = &engine->calls[number].kind;
+	kind->paired = true;
+	kind->by[0] = kind->by[1] = MIX_TLS;
+	enter(engine, number, PHASE_LOCATE, now);
+}
+
+void signalling_take_loss(struct engine *engine, unsigned end, int error, uint64_t now)
+{
+	const enum phase phase = engine->calls[end / 2].phase;
+	engine->ends[end].allocated = engine->ends[end].waiting = false;
+	if (phase < PHASE_DRAIN)
+		note_failure(engine, end, ENGINE_BROKEN, (unsigned)error);
+	// An Allocate of the other end is waited for, because its deletion could overtake it.
+	if (phase == PHASE_LOCATE || phase == PHASE_DELETE)
+		advance(engine, end / 2, now);
+	else
+		enter(engine, end / 2, PHASE_DRAIN, now);
 }
 
 // ---- answers ----

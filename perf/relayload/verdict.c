@@ -64,6 +64,9 @@ const char *verdict_explain(
 	const struct engine_failure *failure, char text[static VERDICT_TEXT_SIZE])
 {
 	const char *family = failure->ipv6 ? "IPv6" : "IPv4";
+	const char *transport = failure->by == MIX_TLS   ? "TLS"
+				: failure->by == MIX_TCP ? "TCP"
+							 : "UDP";
 	text[0] = 0;
 	if (failure->kind == ENGINE_REFUSED && failure->code == 0)
 		snprintf(text, VERDICT_TEXT_SIZE,
@@ -74,9 +77,16 @@ const char *verdict_explain(
 			failure->request, failure->code, advise(failure->code));
 	else if (failure->kind == ENGINE_SILENT)
 		snprintf(text, VERDICT_TEXT_SIZE,
-			"The server did not answer %s by %s. Check its address, its UDP port and "
+			"The server did not answer %s by %s. Check its address, its %s port and "
 			"its limits on requests.",
-			failure->request, family);
+			failure->request, family, transport);
+	else if (failure->kind == ENGINE_BROKEN)
+		snprintf(text, VERDICT_TEXT_SIZE,
+			"A connection by %s and %s failed: %s. Check the server's %s port%s, and "
+			"its "
+			"limits on the connections of one address.",
+			transport, family, strerror((int)failure->code), transport,
+			failure->by == MIX_TLS ? " (--tls-port)" : "");
 	else if (failure->kind == ENGINE_NO_PATH)
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"The server accepted a call, but its packets did not arrive. Open its "

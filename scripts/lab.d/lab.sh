@@ -452,10 +452,14 @@ lab_relay_lives() {
 
 lab_ready_or_death() { ! lab_relay_lives || lab_ready; }
 
+lab_coturn_certificate() {
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=lab \
+		-keyout "$LAB_DIR/coturn.key" -out "$LAB_DIR/coturn.pem" 2>/dev/null
+}
+
 lab_relay_start() {
 	if [ "$RELAY" = coturn ]; then
-		[ -z "${LAB_COTURN_TLS:-}" ] || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 \
-			-subj /CN=lab -keyout "$LAB_DIR/coturn.key" -out "$LAB_DIR/coturn.pem" 2>/dev/null
+		[ -z "${LAB_COTURN_TLS:-}" ] || lab_coturn_certificate
 		lab_spawn turnserver "$LAB_RELAY_SPACE" "${TURNSERVER:-turnserver}" -c "$LAB_DIR/turnserver.conf"
 	else
 		[ -x "$LAB_BIN/relay-dataplane" ] || lab_die "$LAB_BIN/relay-dataplane is missing: make build"

@@ -310,8 +310,8 @@ $(foreach program,$(perf_programs),$(eval $(program): $(patsubst %.c,build/obj/%
 build/perf/%: $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(call perf_source,$@)) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
-build/perf/browser_load build/perf/call_replay: perf_archives = build/relayload.a
-build/perf/browser_load build/perf/call_replay: build/relayload.a
+build/perf/browser_load build/perf/call_replay build/perf/mix_load: perf_archives = build/relayload.a
+build/perf/browser_load build/perf/call_replay build/perf/mix_load: build/relayload.a
 build/perf/box: perf_archives = build/controlplane.a
 build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a

@@ -7,14 +7,16 @@
 # light
 import json
 import pathlib
+import re
 import signal
+import socket
 import subprocess
 import xml.etree.ElementTree
 
 import lab
 from lab import check, expect
 
-lab.enter(auth="static rest", turn_lines="quota = 4")
+lab.enter(auth="static rest", turn_lines="quota = 4", front_lines="enabled = yes", coturn_tls="yes")
 if lab.coturn():
     lab.skip("this test starts its own coturn")
 DIR = pathlib.Path(lab.LAB_DIR)
@@ -73,12 +75,56 @@ def _():
     expect("points", len(xml.etree.ElementTree.parse(DIR / "plot.svg").findall("{*}circle")), 2 * len(result["trials"]))
 
 
+def count_output(arguments, *matches):
+    """Runs a search. Returns its result, and the packets that the client has sent for each match of nftables."""
+    rules = "add table ip t; add chain ip t c { type filter hook output priority 0; };"
+    expect("nft", lab.run_in("client", "nft", rules + "".join(f"add rule ip t c {match} counter;" for match in matches)).stderr, "")
+    try:
+        result = finish(start(f"{REST} {MIX} {arguments} {lab.RELAY4}"))
+        return result, [int(n) for n in re.findall(r"packets (\d+)", lab.run_in("client", "nft", "list table ip t").stdout)]
+    finally:
+        lab.run_in("client", "nft", "delete table ip t")
+
+
+@check("clients by TCP and TLS carry their calls")
+def _():
+    result, (by_udp, by_tcp, by_tls) = count_output("--tcp 40 --tls 60 --video 50", "udp dport 3478 @th,64,16 != 0x0001",
+                                                    "tcp dport 3478 ip length > 1000", "tcp dport 5349 ip length > 1000")
+    expect_carried(result)
+    assert by_udp == 0 and by_tcp > 0 and by_tls > 0, (by_udp, by_tcp, by_tls)
+
+
+@check("the further clients by TLS connect, and send no media")
+def _():
+    result, (connections, video) = count_output("--handshakes 4 --video 100", "tcp dport 5349 tcp flags syn",
+                                                "tcp dport 5349 ip length > 1000")
+    expect_carried(result)
+    # Three calls end in a trial.
+    assert 0 < connections <= 12 * len(result["trials"]) and video == 0, (connections, video)
+
+
+@check("a port that is closed, or that speaks no TLS, is named")
+def _():
+    for port, cause in (5350, "Connection refused"), (9000, "Protocol error"):
+        with lab.namespace("relay"):
+            listener = socket.create_server((lab.RELAY4, 9000))
+        with listener:
+            process = start(f"{REST} --calls 1 --paired 0 --tls 100 --tls-port {port} {lab.RELAY4}")
+            if port == 9000:
+                with listener.accept()[0] as connection:
+                    connection.recv(4096)
+                    connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+            result = finish(process)
+        assert result["limit"] == "failed" and cause in result["message"] and "--tls-port" in result["message"], result
+
+
 @check("coturn carries them")
 def _():
+    lab.shell('lab_coturn_certificate')
     lab.shell('lab_spawn turnserver relay turnserver -c "$LAB_DIR/turnserver.conf" '
-              '-m 1 -p 5000 --min-port 20000 --max-port 21000')
+              '-m 1 -p 5000 --tls-listening-port 5001 --min-port 20000 --max-port 21000')
     lab.wait_for(lambda: f"[{lab.RELAY6}]:5000" in lab.run_in("relay", "ss", "-lun").stdout, 10, "coturn to listen")
-    expect_carried(finish(start(f"{REST} {MIX} {lab.RELAY4}:5000 [{lab.RELAY6}]:5000")))
+    expect_carried(finish(start(f"{REST} {MIX} --tcp 30 --tls 30 --tls-port 5001 {lab.RELAY4}:5000 [{lab.RELAY6}]:5000")))
     lab.shell("lab_stop turnserver KILL")
 
 
