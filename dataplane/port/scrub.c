@@ -99,8 +99,16 @@ void scrub_poll_end(void)
 	thread.spared = thread.period == NO_WORKER ? CLEAN : thread.period;
 }
 
+// A buffer that has waited in a NIC's ring has left the caches.
+static void fetch_notes(struct rte_mbuf *const *mbufs, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		rte_prefetch1(note_of(mbufs[i]));
+}
+
 void scrub_note(struct rte_mbuf **mbufs, unsigned count)
 {
+	fetch_notes(mbufs, count);
 	for (unsigned i = 0; i < count; i++) {
 		struct note *note = note_of(mbufs[i]);
 		note->first = mbufs[i]->data_off;
@@ -219,6 +227,7 @@ static int put(struct rte_mempool *pool, void *const *mbufs, unsigned count)
 {
 	struct rte_mempool *store = scrub_of(pool)->store;
 	struct rte_mempool_cache *cache = cache_of(store);
+	fetch_notes((struct rte_mbuf *const *)mbufs, count);
 	for (unsigned i = 0; i < count; i++)
 		note_of(mbufs[i])->ring = 0;
 	for (unsigned i = 0; cache == NULL && i < count; i++)

@@ -6,6 +6,7 @@
 #include "dataplane/stage/flow_rewrite.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/table/cached_channels.h"
+#include "dataplane/table/fetch.h"
 
 // ---- one packet ----
 
@@ -120,6 +121,11 @@ static inline __attribute__((always_inline)) void check_pairs(struct pass *pass,
 {
 	const struct flow_cache *cache = &pass->burst.worker->mappings->flows;
 	struct flow_packets *flows = &pass->flows;
+	for (uint64_t left = flows->search.pairs; left != 0; left &= left - 1) {
+		const struct flow_pair *pair =
+			flow_pair_of(cache, flows->search.line[__builtin_ctzll(left)]);
+		fetch_start(&pair->meters->allocations[pair->receiver & FLOW_SLOT_MASK]);
+	}
 	for (uint64_t left = flows->search.pairs; left != 0; left &= left - 1) {
 		const unsigned n = (unsigned)__builtin_ctzll(left);
 		const struct flow_pair *pair = flow_pair_of(cache, flows->search.line[n]);

@@ -14,6 +14,7 @@
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/cached_channels.h"
+#include "dataplane/table/fetch.h"
 #include "dataplane/table/mappings.h"
 #include "dataplane/table/steering_audit.h"
 #include "dataplane/table/tsc.h"
@@ -80,6 +81,17 @@ static void audit(
 			worker->id, rte_pktmbuf_mtod(first, const uint8_t *), first->data_len);
 }
 
+// A NIC has written these frames past this core's caches. The headers of IPv6 and of a Send
+// indication reach into the second line.
+static void fetch_frames(struct rte_mbuf *const *mbufs, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		const uint8_t *frame = rte_pktmbuf_mtod(mbufs[i], const uint8_t *);
+		fetch_start(frame);
+		fetch_start(frame + RTE_CACHE_LINE_MIN_SIZE);
+	}
+}
+
 static uint16_t poll_queue(const struct worker *worker, struct machine_queue *queue,
 	struct rte_mbuf **mbufs, uint16_t most)
 {
@@ -91,6 +103,8 @@ static uint16_t poll_queue(const struct worker *worker, struct machine_queue *qu
 	if (unlikely(worker->machine->launder.sweep.wiped_ports))
 		ring_wipe_restore(&worker->machine->launder.sweep.wipe, mbufs, count);
 	scrub_note(mbufs, count);
+	if (!queue->memif)
+		fetch_frames(mbufs, count);
 	return count;
 }
 
