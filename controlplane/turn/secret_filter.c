@@ -11,13 +11,13 @@
 #include <string.h>
 
 enum { INNER_PAD = 0x36, OUTER_PAD = 0x5C, EACH_BYTE = 0x01010101 };
-enum { PASSWORD_DIGITS = 27, MAC_BYTES = 4 * WIDE_SHA1_WORDS, ATTRIBUTE_HEAD = 4 };
+enum { PASSWORD_WORDS = 7, MAC_BYTES = 4 * WIDE_SHA1_WORDS, ATTRIBUTE_HEAD = 4 };
 
 // All that depends on the secrets, so that one call wipes it.
 struct work {
 	struct wide_hash hash;
 	wide_word inner[WIDE_SHA1_WORDS], outer[WIDE_SHA1_WORDS]; // of the current HMAC
-	wide_word words[PASSWORD_DIGITS];                         // from one hash to the next
+	wide_word words[WIDE_BLOCK / 4];                          // from one hash to the next
 };
 
 // ---- HMAC (RFC 2104) ----
@@ -76,27 +76,45 @@ void secret_filter_prepare(const char *secret, struct filter_secret *out)
 
 // ---- the three steps ----
 
-// Writes the digits of the password to work->words, without the "=" that ends it.
+// Returns the six bits of a MAC that make one digit of its password.
+static inline uint32_t read_digit(const struct wide_hash *mac, unsigned n, unsigned digit)
+{
+	const unsigned word = 6 * digit / 32, used = 6 * digit % 32;
+	const uint32_t first = word < WIDE_SHA1_WORDS ? mac->state[word][n] << used >> 26 : 0;
+	return used > 26 && word + 1 < WIDE_SHA1_WORDS
+		       ? first | mac->state[word + 1][n] >> (58 - used)
+		       : first;
+}
+
+// Returns 1 in each byte whose digit is at least `least`.
+static inline uint32_t reach(uint32_t digits, uint32_t least)
+{
+	return (digits + (128 - least) * EACH_BYTE) >> 7 & EACH_BYTE;
+}
+
+// Turns four digits into characters: A to Z, a to z, 0 to 9, "+" and "/". A table would not become
+// vectors, and its look-ups would depend on the secret.
+static inline uint32_t to_base64(uint32_t digits)
+{
+	return digits + 'A' * (uint32_t)EACH_BYTE + reach(digits, 26) * ('a' - 'Z' - 1) -
+	       reach(digits, 52) * ('z' + 1 - '0') - reach(digits, 62) * ('9' + 1 - '+') +
+	       reach(digits, 63) * ('/' - '+' - 1);
+}
+
+// Writes the password to work->words, in MD5's byte order.
 static void make_password(struct work *work, const struct filter_request *request)
 {
 	wide_resume(&work->hash, work->inner);
 	wide_add(&work->hash, request->name, request->name_length);
 	finish_mac(work);
-	const wide_word *mac = work->hash.state;
-	for (unsigned i = 0; i < PASSWORD_DIGITS; i++) {
-		const unsigned word = 6 * i / 32, used = 6 * i % 32;
-		wide_word value = mac[word] << used >> 26;
-		if (used > 26 && word + 1 < WIDE_SHA1_WORDS)
-			value |= mac[word + 1] >> (58 - used);
-		// The digits are A to Z, a to z, 0 to 9, "+" and "/". Below a range, the difference
-		// to its start wraps around, and has all upper bits set.
-		work->words[i] = value + ('/' - 63) +
-				 ((value - 63) >> 24 & (uint8_t)('+' - 62 - ('/' - 63))) +
-				 ((value - 62) >> 24 & ('0' - 52 - ('+' - 62))) +
-				 ((value - 52) >> 24 & ('a' - 26 - ('0' - 52))) +
-				 ((value - 26) >> 24 & (uint8_t)('A' - ('a' - 26)));
-		work->words[i] &= 0xFF;
-	}
+#pragma GCC unroll 7
+	for (unsigned i = 0; i < PASSWORD_WORDS; i++)
+		for (unsigned n = 0; n < WIDE_COUNT; n++)
+			work->words[i][n] = to_base64(read_digit(&work->hash, n, 4 * i) |
+						      read_digit(&work->hash, n, 4 * i + 1) << 8 |
+						      read_digit(&work->hash, n, 4 * i + 2) << 16 |
+						      read_digit(&work->hash, n, 4 * i + 3) << 24);
+	work->words[PASSWORD_WORDS - 1] ^= (uint32_t)('A' ^ '=') << 24; // the padding
 }
 
 static void make_key(struct work *work, const struct filter_request *request)
@@ -106,8 +124,7 @@ static void make_key(struct work *work, const struct filter_request *request)
 	wide_add(&work->hash, ":", 1);
 	wide_add(&work->hash, request->realm, strlen(request->realm));
 	wide_add(&work->hash, ":", 1);
-	wide_add_bytes(&work->hash, work->words, PASSWORD_DIGITS);
-	wide_add(&work->hash, "=", 1);
+	wide_add_words(&work->hash, work->words, PASSWORD_WORDS);
 	wide_finish(&work->hash);
 	// SHA-1 reads its words in the other byte order.
 	for (unsigned i = 0; i < WIDE_MD5_WORDS; i++) {
@@ -162,7 +179,7 @@ unsigned secret_filter_run(const struct filter_request *request,
 
 unsigned secret_filter_blocks(const struct filter_request *request)
 {
-	enum { OF_KEYS = 2, OUTER_HASHES = 2, COLONS_AND_PASSWORD = PASSWORD_DIGITS + 3 };
+	enum { OF_KEYS = 2, OUTER_HASHES = 2, COLONS_AND_PASSWORD = 4 * PASSWORD_WORDS + 2 };
 	return (unsigned)(wide_blocks(request->name_length) +
 			  wide_blocks(request->name_length + strlen(request->realm) +
 				      COLONS_AND_PASSWORD) +

@@ -12,7 +12,7 @@
 enum {
 	TENANT_SEARCH_GROUP = 16,      // secrets; each request may try one group
 	TENANT_SEARCH_RATE = 32000000, // further blocks a second
-	TENANT_SEARCH_FAILURE = 4,     // a search that finds nothing counts so many times
+	TENANT_SEARCH_FAILURE = 8,     // a search that finds nothing counts so many times
 	TENANT_SEARCH_SHARE = 8,       // a prefix gets one part of so many
 	TENANT_SEARCH_PREFIXES = 1024, // prefixes whose tags collide share a bucket
 };

@@ -15,20 +15,13 @@ CPU_BODY uint32_t rotate(uint32_t x, unsigned bits)
 	return x << bits | x >> (32 - bits);
 }
 
-CPU_BODY void sha1_expand(uint32_t w[static SHA1_ROUNDS], unsigned t)
-{
-	w[t] = rotate(w[t - 3] ^ w[t - 8] ^ w[t - 14] ^ w[t - 16], 1);
-}
-
-// is_expanded: `w` has the words of all rounds, and not only those of the block.
-CPU_BODY void sha1_rounds(
-	uint32_t state[static WIDE_SHA1_WORDS], uint32_t w[static SHA1_ROUNDS], bool is_expanded)
+CPU_BODY void sha1_rounds(uint32_t state[static WIDE_SHA1_WORDS], uint32_t w[static SHA1_ROUNDS])
 {
 	uint32_t a = state[0], b = state[1], c = state[2], d = state[3], e = state[4];
 #pragma GCC unroll 80
 	for (unsigned t = 0; t < SHA1_ROUNDS; t++) {
-		if (t >= WORDS && !is_expanded)
-			sha1_expand(w, t);
+		if (t >= WORDS)
+			w[t] = rotate(w[t - 3] ^ w[t - 8] ^ w[t - 14] ^ w[t - 16], 1);
 		if (t < 20)
 			e += (d ^ (b & (c ^ d))) + 0x5A827999;
 		else if (t < 40)
@@ -77,28 +70,25 @@ CPU_BODY void md5_rounds(uint32_t state[static WIDE_MD5_WORDS], const uint32_t w
 }
 
 // The compiler turns the loop over the lanes into vectors of the processor's width. Arithmetic on
-// wide_word would go through memory where the vectors are narrower. kind, differs: constants.
-CPU_BODY void compress_lanes(struct wide_hash *hash, enum wide_kind kind, bool differs)
+// wide_word would go through memory where the vectors are narrower. kind: a constant.
+CPU_BODY void compress_lanes(struct wide_hash *hash, enum wide_kind kind)
 {
-	uint32_t common[SHA1_ROUNDS];
+	uint32_t common[WORDS];
 	memcpy(common, hash->common, WIDE_BLOCK);
 	for (unsigned i = 0; kind == WIDE_SHA1 && i < WORDS; i++)
 		common[i] = __builtin_bswap32(common[i]);
-#pragma GCC unroll 64
-	for (unsigned t = WORDS; !differs && t < SHA1_ROUNDS; t++)
-		sha1_expand(common, t);
 #pragma GCC unroll 1
 	for (unsigned lane = 0; lane < WIDE_COUNT; lane++) {
 		uint32_t state[WIDE_SHA1_WORDS], w[SHA1_ROUNDS];
 #pragma GCC unroll 16
-		for (unsigned i = 0; differs && i < WORDS; i++) {
+		for (unsigned i = 0; i < WORDS; i++) {
 			w[i] = hash->differing[i][lane] | common[i];
 			hash->differing[i][lane] = 0;
 		}
 		for (unsigned i = 0; i < WIDE_SHA1_WORDS; i++)
 			state[i] = hash->state[i][lane];
 		if (kind == WIDE_SHA1)
-			sha1_rounds(state, differs ? w : common, !differs);
+			sha1_rounds(state, w);
 		else
 			md5_rounds(state, w);
 		for (unsigned i = 0; i < WIDE_SHA1_WORDS; i++)
@@ -110,13 +100,10 @@ CPU_BODY void compress_lanes(struct wide_hash *hash, enum wide_kind kind, bool d
 CPU_BODY void compress(struct wide_hash *hash)
 {
 	if (hash->kind == WIDE_MD5)
-		compress_lanes(hash, WIDE_MD5, true);
-	else if (hash->differs)
-		compress_lanes(hash, WIDE_SHA1, true);
+		compress_lanes(hash, WIDE_MD5);
 	else
-		compress_lanes(hash, WIDE_SHA1, false);
+		compress_lanes(hash, WIDE_SHA1);
 	memset(hash->common, 0, sizeof(hash->common));
-	hash->differs = false;
 }
 
 static __attribute__((noinline)) void compress_any(struct wide_hash *hash)
@@ -154,14 +141,17 @@ void wide_begin(struct wide_hash *hash, enum wide_kind kind)
 {
 	static const uint32_t initial[WIDE_SHA1_WORDS] = {
 		0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
-	*hash = (struct wide_hash){.kind = kind};
+	hash->kind = kind;
+	hash->length = 0;
 	for (unsigned i = 0; i < WIDE_SHA1_WORDS; i++)
-		hash->state[i] += initial[i];
+		for (unsigned lane = 0; lane < WIDE_COUNT; lane++)
+			hash->state[i][lane] = initial[i];
 }
 
 void wide_resume(struct wide_hash *hash, const wide_word state[static WIDE_SHA1_WORDS])
 {
-	*hash = (struct wide_hash){.kind = WIDE_SHA1, .length = WIDE_BLOCK};
+	hash->kind = WIDE_SHA1;
+	hash->length = WIDE_BLOCK;
 	memcpy(hash->state, state, sizeof(hash->state));
 }
 
@@ -175,23 +165,16 @@ void wide_add(struct wide_hash *hash, const void *bytes, size_t length)
 	}
 }
 
-void wide_add_bytes(struct wide_hash *hash, const wide_word *bytes, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		const unsigned at = hash->length % WIDE_BLOCK;
-		hash->differing[at / 4] |= bytes[i]
-					   << 8 * (hash->kind == WIDE_SHA1 ? 3 - at % 4 : at % 4);
-		hash->differs = true;
-		advance(hash, 1);
-	}
-}
-
 void wide_add_words(struct wide_hash *hash, const wide_word *words, size_t count)
 {
+	const unsigned ahead = hash->length % 4;
 	for (size_t i = 0; i < count; i++) {
-		hash->differing[hash->length % WIDE_BLOCK / 4] = words[i];
-		hash->differs = true;
-		advance(hash, 4);
+		hash->differing[hash->length % WIDE_BLOCK / 4] |= words[i] << 8 * ahead;
+		advance(hash, 4 - ahead);
+		if (ahead == 0)
+			continue;
+		hash->differing[hash->length % WIDE_BLOCK / 4] = words[i] >> 8 * (4 - ahead);
+		advance(hash, ahead);
 	}
 }
 

@@ -13,7 +13,8 @@ typedef uint32_t wide_word __attribute__((vector_size(4 * WIDE_COUNT)));
 
 enum wide_kind { WIDE_SHA1, WIDE_MD5 };
 
-// It may hold secrets, so the caller wipes it.
+// All zero at first. It may begin again whenever its messages end with a whole block, as they do
+// after wide_finish. It may hold secrets, so the caller wipes it.
 struct wide_hash {
 	// The chaining value, and after wide_finish the digest. SHA-1 stores its words big-endian,
 	// and MD5 little-endian.
@@ -21,7 +22,6 @@ struct wide_hash {
 	// The current block is the sum of these two.
 	wide_word differing[WIDE_BLOCK / 4];
 	uint8_t common[WIDE_BLOCK];
-	bool differs; // false: `differing` is zero
 	size_t length;
 	enum wide_kind kind;
 };
@@ -32,9 +32,7 @@ void wide_resume(struct wide_hash *hash, const wide_word state[static WIDE_SHA1_
 
 // Appends the same bytes to all messages.
 void wide_add(struct wide_hash *hash, const void *bytes, size_t length);
-// Appends `count` bytes to each message. An element holds one byte in each lane.
-void wide_add_bytes(struct wide_hash *hash, const wide_word *bytes, size_t count);
-// Appends words in the hash's byte order. The messages' length must be a multiple of 4.
+// Appends words in the hash's byte order. For SHA-1, the messages' length must be a multiple of 4.
 void wide_add_words(struct wide_hash *hash, const wide_word *words, size_t count);
 
 void wide_finish(struct wide_hash *hash);

@@ -128,7 +128,8 @@ static void wrong_passwords_use_up_only_their_share(void **state)
 	assert_int_equal(search_for(LAST, 1000, 2, 5000), LAST);
 	for (uint64_t prefix = 0; prefix < 1000; prefix++)
 		assert_true(search_for(NONE, 1000, prefix, 5000) < 0);
-	assert_true(tries < most + 10000);
+	// Each request has tried its first group, and a search that has begun has gone to its end.
+	assert_true(tries < most + 1000 * TENANT_SEARCH_GROUP + 3000);
 	assert_int_equal(search_for(LAST, 1000, 1, 5000), LAST);
 	assert_int_equal(search_for(MIDDLE, 1000, 1, 5000), -EAGAIN);
 	assert_int_equal(search_for(MIDDLE, 1000, 1, 5100), MIDDLE);
