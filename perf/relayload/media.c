@@ -25,7 +25,7 @@ static size_t send_datagram(struct engine *engine, unsigned end, const struct ne
 	const uint8_t *data, size_t length)
 {
 	const bool ipv6 = to->address.family == NET_IPV6;
-	end_send(engine, end, to, data, length);
+	end_write(engine, end, to, data, length);
 	return length + transport_bytes[end_transport(engine, end)] +
 	       (ipv6 ? HEADERS_IPV6_LENGTH : HEADERS_IPV4_LENGTH) +
 	       (engine->plan->tagged[ipv6] ? HEADERS_VLAN_LENGTH : 0) + HEADERS_ETHERNET_LENGTH +

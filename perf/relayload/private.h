@@ -91,7 +91,7 @@ static inline enum mix_transport end_transport(const struct engine *engine, unsi
 }
 
 // to: the server, unless the end is a plain peer.
-static inline void end_send(struct engine *engine, unsigned end, const struct net_endpoint *to,
+static inline void end_write(struct engine *engine, unsigned end, const struct net_endpoint *to,
 	const uint8_t *data, size_t length)
 {
 	if (end_transport(engine, end) == MIX_UDP)

@@ -77,7 +77,7 @@ static void transmit(struct engine *engine, unsigned end)
 	if (engine->calls[end / 2].phase == PHASE_PROBE)
 		media_send_probe(engine, end ^ 1);
 	else
-		end_send(engine, end, end_server(engine, end), datagram,
+		end_write(engine, end, end_server(engine, end), datagram,
 			write_request(engine, end, datagram));
 }
 
