@@ -39,7 +39,7 @@ struct saved {
 	struct ethtool_channels channels;
 	struct ethtool_value flags; // for rxvlan, which the port may switch off
 	struct ethtool_rss rss;
-	// The rest is zero unless the dataplane has changed it. An entry of a file may end before it.
+	// The rest is zero unless the dataplane has changed it. A file's entries may lack it.
 	uint32_t mtu, lowered_mtu;
 	uint32_t rx_ring, tx_ring;
 	uint8_t lro, gro_hw;

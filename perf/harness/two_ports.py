@@ -109,7 +109,8 @@ class Carrier(Relay):
         for address in self.addresses:
             self.add_address(address, 0)
         for prefix, (first, second) in zip(CALL_ROUTES, self.networks):
-            self.rig.ip("route", "add", prefix, *self.route_options, "nexthop", "via", f"{first}2", "nexthop", "via", f"{second}2")
+            self.rig.ip("route", "add", prefix, *self.route_options,
+                        "nexthop", "via", f"{first}2", "nexthop", "via", f"{second}2")
 
     def start(self) -> None:
         super().start()

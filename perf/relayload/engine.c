@@ -44,8 +44,8 @@ struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned ro
 	engine->room = room;
 	if (plan->mix.tcp || plan->mix.tls || plan->handshakes)
 		engine->streams =
-			streams_make(2 * room, plan->server_name[0] ? plan->server_name : NULL,
-				&(struct streams_owner){engine, take_datagram, take_loss});
+			load_streams_make(2 * room, plan->server_name[0] ? plan->server_name : NULL,
+				&(struct load_streams_owner){engine, take_datagram, take_loss});
 	engine->calls = take(room, sizeof(*engine->calls));
 	engine->ends = take(2 * room, sizeof(*engine->ends));
 	engine->rates = take(2 * room, sizeof(*engine->rates));
@@ -84,7 +84,7 @@ static uint64_t turn(struct engine *engine, bool idle)
 			    engine->transport.context, engine, idle && i == 0 && !engine->streams))
 			break;
 	if (engine->streams)
-		streams_poll(engine->streams, idle);
+		load_streams_poll(engine->streams, idle);
 	const uint64_t now = engine_now();
 	if (now < engine->check_due)
 		return now;
@@ -228,7 +228,7 @@ unsigned engine_close(struct engine *engine)
 		engine->transport.close(engine->transport.context, end);
 	}
 	if (engine->streams)
-		streams_free(engine->streams);
+		load_streams_free(engine->streams);
 	sodium_memzero(engine->ends, 2 * engine->used * sizeof(*engine->ends));
 	free(engine->awaited);
 	free(engine->rates);

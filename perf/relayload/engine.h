@@ -4,7 +4,7 @@
 // A call has two ends, each with a UDP port of its own. End 2n is a client of the server. End 2n +
 // 1 is another client, or a plain peer. A transport moves the datagrams: kernel sockets
 // (sockets.h), AF_XDP (xdp.h), or DPDK in the benchmark. A client by TCP or TLS has a connection
-// instead (streams.h). One thread at a time uses an engine.
+// instead (load_streams.h). One thread at a time uses an engine.
 #pragma once
 
 #include "lib/net/address.h"

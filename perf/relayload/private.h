@@ -5,7 +5,7 @@
 
 #include "lib/wire/turn_client.h"
 #include "perf/relayload/engine.h"
-#include "perf/relayload/streams.h"
+#include "perf/relayload/load_streams.h"
 
 enum { DATAGRAM_MAX = 1400, CALL_CHANNEL = 0x4000 };
 
@@ -48,7 +48,7 @@ struct end {
 struct engine {
 	struct engine_plan *plan;
 	struct engine_transport transport;
-	struct streams *streams; // NULL: all clients use UDP
+	struct load_streams *streams; // NULL: all clients use UDP
 	unsigned index, room;
 	struct call *calls;
 	struct end *ends;
@@ -97,7 +97,7 @@ static inline void end_write(struct engine *engine, unsigned end, const struct n
 	if (end_transport(engine, end) == MIX_UDP)
 		engine->transport.send(engine->transport.context, end, to, data, length);
 	else
-		streams_send(engine->streams, end, data, length);
+		load_streams_send(engine->streams, end, data, length);
 }
 
 static inline struct mix_call call_kind(const struct engine *engine, unsigned call)

@@ -105,7 +105,7 @@ static void note_failure(struct engine *engine, unsigned end, unsigned kind, uns
 static void close_end(struct engine *engine, unsigned end)
 {
 	if (end_transport(engine, end) != MIX_UDP) {
-		streams_close(engine->streams, end); // that ends the allocation
+		load_streams_close(engine->streams, end); // that ends the allocation
 	} else if (engine->ends[end].open) {
 		engine->transport.close(engine->transport.context, end);
 		engine->abandoned += engine->ends[end].allocated;
@@ -121,8 +121,8 @@ static int connect_end(struct engine *engine, unsigned end)
 	if (uses_tls)
 		server.port = engine->plan->tls_port;
 	engine->transport.close(engine->transport.context, end);
-	return streams_open(engine->streams, end, &engine->calls[end / 2].address[end % 2].address,
-		&server, uses_tls);
+	return load_streams_open(engine->streams, end,
+		&engine->calls[end / 2].address[end % 2].address, &server, uses_tls);
 }
 
 static bool open_end(struct engine *engine, unsigned end)

@@ -78,7 +78,8 @@ def _():
 def count_output(arguments, *matches):
     """Runs a search. Returns its result, and the packets that the client has sent for each match of nftables."""
     rules = "add table ip t; add chain ip t c { type filter hook output priority 0; };"
-    expect("nft", lab.run_in("client", "nft", rules + "".join(f"add rule ip t c {match} counter;" for match in matches)).stderr, "")
+    rules += "".join(f"add rule ip t c {match} counter;" for match in matches)
+    expect("nft", lab.run_in("client", "nft", rules).stderr, "")
     try:
         result = finish(start(f"{REST} {MIX} {arguments} {lab.RELAY4}"))
         return result, [int(n) for n in re.findall(r"packets (\d+)", lab.run_in("client", "nft", "list table ip t").stdout)]

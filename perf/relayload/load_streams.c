@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See streams.h.
-#include "perf/relayload/streams.h"
+// See load_streams.h.
+#include "perf/relayload/load_streams.h"
 
 #include "lib/net/socket_endpoint.h"
 #include "lib/wire/stream.h"
@@ -24,7 +24,7 @@ struct bytes {
 };
 
 struct connection {
-	struct streams *all;
+	struct load_streams *all;
 	bool is_open, shakes;
 	int fd, error;        // of a write, which the next read reports
 	unsigned opened;      // how often
@@ -34,8 +34,8 @@ struct connection {
 	struct bytes partial; // of a received datagram
 };
 
-struct streams {
-	struct streams_owner owner;
+struct load_streams {
+	struct load_streams_owner owner;
 	const char *server_name;
 	gnutls_certificate_credentials_t credentials;
 	gnutls_priority_t priorities;
@@ -105,7 +105,7 @@ static void flush(struct connection *c)
 	watch(c, EPOLL_CTL_MOD);
 }
 
-void streams_send(struct streams *streams, unsigned end, const uint8_t *datagram, size_t length)
+void load_streams_send(struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length)
 {
 	struct connection *c = &streams->list[end];
 	uint8_t padded[STREAM_PIECE_MAX];
@@ -163,7 +163,7 @@ static ssize_t decipher(struct connection *c, uint8_t *out, size_t room)
 // Returns the bytes that it has written to `out`, or -errno.
 static ssize_t read_some(struct connection *c, uint8_t *out)
 {
-	struct streams *all = c->all;
+	struct load_streams *all = c->all;
 	const ssize_t length = recv(c->fd, c->tls ? all->received : out, READ_SIZE, 0);
 	if (c->error)
 		return -c->error;
@@ -178,7 +178,7 @@ static ssize_t read_some(struct connection *c, uint8_t *out)
 }
 
 // Passes the whole datagrams to the owner. Returns 0 or an errno.
-static int receive(struct streams *all, unsigned end)
+static int receive(struct load_streams *all, unsigned end)
 {
 	struct connection *c = &all->list[end];
 	const unsigned opened = c->opened;
@@ -204,7 +204,7 @@ static int receive(struct streams *all, unsigned end)
 	return 0;
 }
 
-void streams_poll(struct streams *streams, bool idle)
+void load_streams_poll(struct load_streams *streams, bool idle)
 {
 	struct epoll_event events[EVENTS];
 	const int count = epoll_wait(streams->epoll, events, EVENTS, 0);
@@ -218,7 +218,7 @@ void streams_poll(struct streams *streams, bool idle)
 			flush(c);
 		const int error = c->is_open ? receive(streams, end) : 0;
 		if (error) {
-			streams_close(streams, end);
+			load_streams_close(streams, end);
 			streams->owner.lose(streams->owner.context, end, error);
 		}
 	}
@@ -242,7 +242,7 @@ static void begin_tls(struct connection *c)
 	gnutls_handshake(c->tls); // writes the ClientHello
 }
 
-int streams_open(struct streams *streams, unsigned end, const struct net_address *from,
+int load_streams_open(struct load_streams *streams, unsigned end, const struct net_address *from,
 	const struct net_endpoint *to, bool uses_tls)
 {
 	struct connection *c = &streams->list[end];
@@ -263,7 +263,7 @@ int streams_open(struct streams *streams, unsigned end, const struct net_address
 			errno != EINPROGRESS) ||
 		watch(c, EPOLL_CTL_ADD) != 0) {
 		const int error = -errno;
-		streams_close(streams, end);
+		load_streams_close(streams, end);
 		return error;
 	}
 	if (uses_tls)
@@ -271,7 +271,7 @@ int streams_open(struct streams *streams, unsigned end, const struct net_address
 	return 0;
 }
 
-void streams_close(struct streams *streams, unsigned end)
+void load_streams_close(struct load_streams *streams, unsigned end)
 {
 	struct connection *c = &streams->list[end];
 	if (!c->is_open)
@@ -285,10 +285,10 @@ void streams_close(struct streams *streams, unsigned end)
 	*c = (struct connection){.all = streams, .opened = c->opened};
 }
 
-struct streams *streams_make(
-	unsigned ends, const char *server_name, const struct streams_owner *owner)
+struct load_streams *load_streams_make(
+	unsigned ends, const char *server_name, const struct load_streams_owner *owner)
 {
-	struct streams *streams = take(1, sizeof(*streams) + ends * sizeof(*streams->list));
+	struct load_streams *streams = take(1, sizeof(*streams) + ends * sizeof(*streams->list));
 	streams->count = ends;
 	streams->owner = *owner;
 	streams->server_name = server_name;
@@ -303,10 +303,10 @@ struct streams *streams_make(
 	return streams;
 }
 
-void streams_free(struct streams *streams)
+void load_streams_free(struct load_streams *streams)
 {
 	for (unsigned end = 0; end < streams->count; end++)
-		streams_close(streams, end);
+		load_streams_close(streams, end);
 	gnutls_priority_deinit(streams->priorities);
 	gnutls_certificate_free_credentials(streams->credentials);
 	close(streams->epoll);

@@ -8,10 +8,10 @@
 
 #include <stddef.h>
 
-struct streams;
+struct load_streams;
 
 // Both may open, close and write any connection.
-struct streams_owner {
+struct load_streams_owner {
 	void *context;
 	void (*receive)(void *context, unsigned end, const uint8_t *datagram, size_t length);
 	// The connection is closed already. error: an errno; EPROTO: TLS or the framing has failed.
@@ -19,19 +19,19 @@ struct streams_owner {
 };
 
 // server_name: for SNI, or NULL; it is kept. Ends the program without memory.
-struct streams *streams_make(
-	unsigned ends, const char *server_name, const struct streams_owner *owner);
-void streams_free(struct streams *streams);
+struct load_streams *load_streams_make(
+	unsigned ends, const char *server_name, const struct load_streams_owner *owner);
+void load_streams_free(struct load_streams *streams);
 
 // Begins to connect an end. Returns 0, or -errno if this machine has no socket for it.
-[[nodiscard]] int streams_open(struct streams *streams, unsigned end,
+[[nodiscard]] int load_streams_open(struct load_streams *streams, unsigned end,
 	const struct net_address *from, const struct net_endpoint *to, bool uses_tls);
 // Does nothing if the end has no connection.
-void streams_close(struct streams *streams, unsigned end);
+void load_streams_close(struct load_streams *streams, unsigned end);
 
 // Sends a datagram. One datagram may wait for the handshake. Others are dropped, as they are while
 // much is unsent.
-void streams_send(struct streams *streams, unsigned end, const uint8_t *datagram, size_t length);
+void load_streams_send(struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length);
 
 // Serves the connections that are ready. If `idle`, it may wait a tenth of a millisecond.
-void streams_poll(struct streams *streams, bool idle);
+void load_streams_poll(struct load_streams *streams, bool idle);
