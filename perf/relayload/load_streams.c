@@ -51,9 +51,10 @@ static void append(struct bytes *bytes, const void *more, size_t length)
 {
 	if (length == 0)
 		return;
-	bytes->at = realloc(bytes->at, bytes->length + length);
-	if (bytes->at == NULL)
+	uint8_t *larger = realloc(bytes->at, bytes->length + length);
+	if (larger == NULL)
 		fail("no memory", NULL);
+	bytes->at = larger;
 	memcpy(bytes->at + bytes->length, more, length);
 	bytes->length += length;
 }
