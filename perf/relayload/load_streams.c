@@ -106,7 +106,8 @@ static void flush(struct connection *c)
 	watch(c, EPOLL_CTL_MOD);
 }
 
-void load_streams_send(struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length)
+void load_streams_send(
+	struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length)
 {
 	struct connection *c = &streams->list[end];
 	uint8_t padded[STREAM_PIECE_MAX];

@@ -31,7 +31,8 @@ void load_streams_close(struct load_streams *streams, unsigned end);
 
 // Sends a datagram. One datagram may wait for the handshake. Others are dropped, as they are while
 // much is unsent.
-void load_streams_send(struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length);
+void load_streams_send(
+	struct load_streams *streams, unsigned end, const uint8_t *datagram, size_t length);
 
 // Serves the connections that are ready. If `idle`, it may wait a tenth of a millisecond.
 void load_streams_poll(struct load_streams *streams, bool idle);
