@@ -269,7 +269,7 @@ void handover_tick(struct front *front)
 			serve(front);
 		return;
 	case HANDOVER_LEAVES:
-		front->done = late || front->limits->live == 0;
+		front->done |= late || front->limits->live == 0;
 		return;
 	default:
 		return;
